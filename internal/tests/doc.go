@@ -1,5 +1,6 @@
 // Package tests is the layer of the test suites that span several packages. Most need the
-// build tag long. Without it, only operators, thirdparty and a part of layout run.
+// build tag long. Without it, only operators, layout and thirdparty run. The special cases of
+// one operator are tested beside it, in internal/operator.
 //
 //   - age: the cost of an old job against that of a young job, for every operator and connector.
 //   - aggregates: running aggregates, deduplication and partitioning.
@@ -13,7 +14,7 @@
 //   - killmatrix: jobs that are killed and recovered.
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
-//   - load: inputs that are loaded first, live reads and views.
+//   - load: inputs that are loaded first, the backlog of a start, and scheduled runs.
 //   - nolsm: the refusals of a build with the tag weir_nolsm, which these tests need.
 //   - operators: each family of operators against a model and through a crash, on both backends.
 //   - overload: slow functions, sinks and commits, on a simulated clock.
@@ -24,4 +25,5 @@
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - upgrade: jobs that a release begins and the checkout finishes.
+//   - views: views and live reads.
 package tests

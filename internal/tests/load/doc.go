@@ -1,2 +1,2 @@
-// Package load tests stream.LoadFirst and live reads in whole jobs.
+// Package load tests stream.LoadFirst, the backlog of a start and scheduled runs in whole jobs.
 package load

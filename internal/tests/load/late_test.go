@@ -4,6 +4,8 @@ package load
 
 import (
 	"errors"
+	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -59,14 +62,14 @@ func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
 		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
 		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
 	})
-	await(t, "the source warns", func() bool { return log.Load() == 1 })
+	jobtest.Await(t, "the source warns", func() bool { return log.Load() == 1 })
 	_, err := h.Checkpoint(t.Context())
 	expect.NoError(t, err)
 	if _, _, err := view.Get(t.Context(), 1); !errors.Is(err, state.ErrNotReady) {
 		t.Errorf("got %v, want ErrNotReady", err)
 	}
 	expect.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-2*time.Hour)))
-	wantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+	jobtest.WantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 }
 
 func TestTopicThatIsAddedAtARestore(t *testing.T) {
@@ -92,16 +95,20 @@ func TestTopicThatIsAddedAtARestore(t *testing.T) {
 		return stop
 	}
 	stop := start() // Without a view, the snapshot has positions but no finished load.
-	await(t, "the first topic is read", func() bool { return read.Load() == 1 })
+	jobtest.Await(t, "the first topic is read", func() bool { return read.Load() == 1 })
 	stop()
 
 	stop = start("2")
-	wantFirstAnswer(t, 2, func() (int, bool, error) { return view.Get(t.Context(), 2) })
+	jobtest.WantFirstAnswer(t, 2, func() (int, bool, error) { return view.Get(t.Context(), 2) })
 	stop()
 
 	start("2", "3")
-	await(t, "the third topic is read", func() bool { return read.Load() >= 3 })
+	jobtest.Await(t, "the third topic is read", func() bool { return read.Load() >= 3 })
 	if got := log.Load(); got != 1 {
 		t.Errorf("got %d warnings, want one about the third topic", got)
 	}
+}
+
+func warningsTo(w io.Writer) *slog.Logger {
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

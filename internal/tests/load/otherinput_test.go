@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -28,7 +29,7 @@ func TestEditedFileOfPricesIsReportedAndReadWithTheRemedy(t *testing.T) {
 			prices := stream.From(j, "b", file.Source(path, file.JSONLines[int](), opts...))
 			return join(stream.From(j, "a", s.topic("a")), prices, stream.LoadFirstAtEachStart())
 		})
-		await(t, "the order is priced", func() bool { return s.out.Len() == len(want) })
+		jobtest.Await(t, "the order is priced", func() bool { return s.out.Len() == len(want) })
 		expect.NoError(t, h.Stop(t.Context()))
 		s.want(want)
 	}
@@ -55,7 +56,7 @@ func TestBackfillWithAnotherPathIsReportedAndReadWithTheRemedy(t *testing.T) {
 	}
 	expect.NoError(t, limit.Set(10))
 	march := backfill("march")
-	await(t, "the backfill has begun", func() bool { return s.out.Len() > 0 })
+	jobtest.Await(t, "the backfill has begun", func() bool { return s.out.Len() > 0 })
 	expect.NoError(t, march.Stop(t.Context()))
 	expect.NoError(t, limit.Set(1e6))
 	expect.NoError(t, backfill("april").Wait())

@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -156,7 +157,7 @@ func TestBacklogIsReadFirstAfterDowntime(t *testing.T) {
 					s.run(build, runner.WithParallelism(parallelism))
 				} else {
 					h := s.start(t.Context(), build, runner.WithParallelism(parallelism))
-					await(t, "the results are committed", func() bool { return s.out.Len() >= len(want) })
+					jobtest.Await(t, "the results are committed", func() bool { return s.out.Len() >= len(want) })
 					expect.NoError(t, h.Stop(t.Context()))
 				}
 				s.want(want)
@@ -180,10 +181,10 @@ func TestBacklogThatIsOvertakenAfterDowntimeNamesTheOption(t *testing.T) {
 	s.put("a", 0, 0, keys)
 	expect.NoError(t, limit.Set(0))
 	s.start(t.Context(), build)
-	await(t, "the orders have not waited", func() bool { return s.out.Len() == keys })
+	jobtest.Await(t, "the orders have not waited", func() bool { return s.out.Len() == keys })
 	s.want(slices.Repeat([]int{1}, keys))
 	expect.NoError(t, limit.Set(1e6))
-	await(t, "the job warns", func() bool { return s.log.Load() > 0 })
+	jobtest.Await(t, "the job warns", func() bool { return s.log.Load() > 0 })
 }
 
 // Without an option, nothing waits for the backlog after a restart.
@@ -205,7 +206,7 @@ func TestSlowCallInTheBacklogDelaysNoLaterRecord(t *testing.T) {
 	s.put("b", 0, 1, 3)
 	s.start(t.Context(), build, runner.WithParallelism(1), runner.WithOption("execution.checkpointing.interval", "1 h"))
 	for n := 2; n < 20; n++ { // The end of the backlog reaches the operator before most of these records.
-		await(t, "the call has its result", func() bool { return slices.Contains(called.Values(), n) })
+		jobtest.Await(t, "the call has its result", func() bool { return slices.Contains(called.Values(), n) })
 		s.put("b", 0, n+1, n+2)
 	}
 }
@@ -352,7 +353,7 @@ func TestScheduledRunWaitsForATransactionThatWasOpenAtItsStart(t *testing.T) {
 	expect.NoError(t, produce(t.Context(), producer, "a", 0, 100, 110))
 	s.put("a", 0, 10, 20)
 	h := s.start(t.Context(), func(j *stream.Job) numbers { return stream.From(j, "a", s.topic("a")) }, untilCaughtUp)
-	await(t, "the run warns", func() bool { return s.log.Load() > 0 })
+	jobtest.Await(t, "the run warns", func() bool { return s.log.Load() > 0 })
 	expect.NoError(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
 	expect.NoError(t, h.Wait())
 	s.want(below(20))

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
@@ -40,7 +41,7 @@ func TestInterruptedRunIsNoSuccess(t *testing.T) {
 	interrupt := func(opts ...runner.Option) error {
 		before := s.out.Len()
 		h := s.start(t.Context(), build, opts...)
-		await(t, "a record is committed", func() bool { return s.out.Len() > before })
+		jobtest.Await(t, "a record is committed", func() bool { return s.out.Len() > before })
 		return h.Stop(t.Context())
 	}
 	s.put("a", 0, 0, 1000)
@@ -96,7 +97,7 @@ func TestDowntimeBeyondATimeToLiveCausesAWarning(t *testing.T) {
 	s.run(build)
 	s.wantWarnings(0)
 	ended := time.Now()
-	await(t, "the time to live has passed", func() bool { return time.Since(ended) > time.Millisecond })
+	jobtest.Await(t, "the time to live has passed", func() bool { return time.Since(ended) > time.Millisecond })
 	s.run(build)
 	s.wantWarnings(1)
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package views
 
 import (
 	"context"
@@ -67,17 +67,6 @@ func (s service) wantResponse(path string, code int, part string) {
 	}
 }
 
-func await(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for timeout := time.After(time.Minute); !condition(); {
-		select {
-		case <-timeout:
-			t.Fatalf("timeout while waiting until %s", what)
-		case <-time.After(time.Millisecond):
-		}
-	}
-}
-
 func wantValue[V any](s service, name string, key int, want V) {
 	s.t.Helper()
 	got, found, err := runner.Value[V](s.t.Context(), s.Handle, "op", name, key)
@@ -133,7 +122,7 @@ func TestReadsEqualAModelAcrossRescaling(t *testing.T) {
 			s := serve(t, func(j *stream.Job) { stream.To(withHistory(in.Stream(j, "in")), "out", collect.New[int]()) },
 				runner.WithParallelism(parallelism), runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("state.backend.type", backend),
 				runner.WithOption("state.backend.lsm.memory", "1000"), runner.WithOption("state.backend.lsm.dir", t.TempDir()))
-			await(t, "the input is processed", func() bool { return s.Status().RecordsOut == perRun })
+			jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == perRun })
 			committed, err := runner.CommittedValues[[]int](t.Context(), s.Handle, "op", "all", below(keys+1)...)
 			for key := range keys + 1 {
 				if err != nil || !reflect.DeepEqual(committed[key], model[key]) {
@@ -172,7 +161,7 @@ func TestReadsOverRESTAndTheirErrors(t *testing.T) {
 	in := streamtest.NewSource[event](t)
 	in.Push(append(make([]event, large), event{1, 7})...)
 	s := serve(t, func(j *stream.Job) { stream.To(withHistory(in.Stream(j, "in")), "out", collect.New[int]()) })
-	await(t, "the input is processed", func() bool { return s.Status().RecordsOut == large+1 })
+	jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == large+1 })
 	s.wantResponse("op?key=0", 400, `state \"all\": the collection is larger than 1 MiB`)
 	s.wantResponse("op?key=1", 200, `{"found":true,"states":{"all":[7],"count":1,"last":"7","names":{"7":"7"}}}`)
 	s.wantResponse("op?key=1&state=last&committed=true", 200, `"states":{"last":"7"}`)
@@ -197,7 +186,7 @@ func TestReadsPassUnderBackPressure(t *testing.T) {
 	}, runner.WithParallelism(1))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	await(t, "reads have interrupted 20 ms of back-pressure", func() bool {
+	jobtest.Await(t, "reads have interrupted 20 ms of back-pressure", func() bool {
 		_, found, _ := runner.Value[int64](ctx, s.Handle, "op", "count", 0)
 		return found && slices.ContainsFunc(s.Status().Tasks, func(task embedded.TaskStatus) bool {
 			return task.Task.Stage == "op" && task.BackPressured > 20*time.Millisecond
@@ -209,7 +198,9 @@ func TestReadsPassUnderBackPressure(t *testing.T) {
 func TestJoinIsNotReadyWhileItLoads(t *testing.T) {
 	gate, orders := jobtest.NewGate(), streamtest.NewSource[int](t)
 	s := serve(t, func(j *stream.Job) {
-		stream.To(join(orders.Stream(j, "orders"), heldPrices(j, gate), stream.LoadFirst()), "out", collect.New[int]())
+		both := stream.Connect(byKey(orders.Stream(j, "orders")), byKey(heldPrices(j, gate)))
+		priceOf := func(_, price int) int { return price }
+		stream.To(stream.LatestJoin(both, "join", stream.KeepForever, priceOf, stream.LoadFirst()), "out", collect.New[int]())
 	})
 	<-gate.Reached()
 	if _, err := s.Checkpoint(t.Context()); err != nil {
@@ -217,20 +208,7 @@ func TestJoinIsNotReadyWhileItLoads(t *testing.T) {
 	}
 	s.wantResponse("join?key=1", 503, "initial load")
 	gate.Open()
-	wantFirstAnswer(t, 11, func() (int, bool, error) { return runner.Value[int](t.Context(), s.Handle, "join", "latest", 1) })
-}
-
-// wantFirstAnswer checks the first result of read other than "not ready".
-func wantFirstAnswer(t *testing.T, want int, read func() (int, bool, error)) {
-	t.Helper()
-	await(t, "the state is ready", func() bool {
-		got, found, err := read()
-		ready := !errors.Is(err, state.ErrNotReady)
-		if ready && (got != want || !found || err != nil) {
-			t.Errorf("got %d, %t, %v; want %d", got, found, err, want)
-		}
-		return ready
-	})
+	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return runner.Value[int](t.Context(), s.Handle, "join", "latest", 1) })
 }
 
 func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
@@ -254,13 +232,13 @@ func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
 	_, err = view.GetCommitted(t.Context(), 1)
 	expect.Error(t, err, "not ready", "initial load")
 	gate.Open()
-	wantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 	s.wantResponse("view?key=1&committed=true", 200, `{"rows":11}`)
 	expect.Error(t, serve(t, build(view)).Wait(), "already serves")
 
 	serve(t, build(standby), dir, runner.WithStandby(), runner.WithParallelism(3)).wantResponse("view?key=1", 503, "standing by")
 	s.Cancel()
-	wantFirstAnswer(t, 11, func() (int, bool, error) { return standby.Get(t.Context(), 1) })
+	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return standby.Get(t.Context(), 1) })
 }
 
 func TestViewInAHarness(t *testing.T) {
@@ -270,7 +248,7 @@ func TestViewInAHarness(t *testing.T) {
 		return in
 	})
 	h.Push(1, 11)
-	wantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 	_, err := view.GetCommitted(t.Context(), 1)
 	expect.Error(t, err, "needs checkpoints")
 }
@@ -289,5 +267,5 @@ func TestStateBehindALoadingTableIsNotReady(t *testing.T) {
 	}
 	s.wantResponse("highest?key=2", 503, "initial load")
 	gate.Open()
-	wantFirstAnswer(t, 11, func() (int, bool, error) { return runner.Value[int](t.Context(), s.Handle, "highest", "value", 1) })
+	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return runner.Value[int](t.Context(), s.Handle, "highest", "value", 1) })
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package views
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -52,7 +53,7 @@ func shelve(t *testing.T, err error, documents ...document) func(*stream.Job) {
 func TestRESTTakesAKeyWithItsJSONNamesAndReturnsTheStoredText(t *testing.T) {
 	const text = "https://ann:pw@shop.example/list?sort_key=price&pageToken=CAoQAA;hotkey=F5"
 	s := serve(t, shelve(t, nil, document{documentKey{1}, text}))
-	await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
+	jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
 	want, _ := json.Marshal(text)
 	s.wantResponse("op?key="+url.QueryEscape(`{"order_id":1}`), 200, string(want))
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package views
 
 import (
 	"cmp"

@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package views
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -51,10 +52,10 @@ func TestSyncWaitsForAnyEndOfAUsersSource(t *testing.T) {
 			synced := make(chan error, 2)
 			for calls := range int64(cap(synced)) {
 				go func() { synced <- view.Sync(t.Context()) }()
-				await(t, "a call of End", func() bool { return tail.ends.Load() > calls })
+				jobtest.Await(t, "a call of End", func() bool { return tail.ends.Load() > calls })
 			}
 			before := tail.queries.Load()
-			await(t, "further calls of Reached", func() bool { return tail.queries.Load() > before+10 || len(synced) > 0 })
+			jobtest.Await(t, "further calls of Reached", func() bool { return tail.queries.Load() > before+10 || len(synced) > 0 })
 			if len(synced) > 0 {
 				t.Fatalf("Sync has returned before the end was reached: %v", <-synced)
 			}
@@ -83,7 +84,7 @@ func TestSyncReportsAFaultyOrUnreachedTail(t *testing.T) {
 		synced := make(chan error)
 		go func() { synced <- view.Sync(ctx) }()
 		if held, ok := tail.(*heldTail); ok {
-			await(t, "a call of Reached", func() bool { return held.queries.Load() > 0 })
+			jobtest.Await(t, "a call of Reached", func() bool { return held.queries.Load() > 0 })
 			cancel()
 		}
 		expect.Error(t, <-synced, want)

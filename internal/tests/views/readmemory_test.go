@@ -1,6 +1,6 @@
 //go:build long && !race
 
-package load
+package views
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
 )
 
@@ -21,7 +22,7 @@ func TestReadOfALargeValueNeedsLittleMemory(t *testing.T) {
 		s := serve(t, shelve(t, nil, document{documentKey{1}, strings.Repeat("01234<6789", size/10)}),
 			runner.WithOption("execution.checkpointing.interval", "1 h"), runner.WithOption("state.backend.type", backend),
 			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
-		await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
+		jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
 		if got, _, err := runner.Value[document](t.Context(), s.Handle, "op", "last", documentKey{1}); err != nil || len(got.Body) != size {
 			t.Errorf("%s: got %d bytes, %v", backend, len(got.Body), err)
 		}

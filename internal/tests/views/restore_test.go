@@ -1,10 +1,8 @@
 //go:build long
 
-package load
+package views
 
 import (
-	"io"
-	"log/slog"
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -34,7 +32,7 @@ func TestGoldenSavepointHasAFinishedLoad(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- job.Run(t.Context()) }()
 		t.Cleanup(func() { <-done })
-		wantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+		jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 		return job
 	}
 	path := golden.Copy(t, "testdata/loaded", func() string {
@@ -68,10 +66,6 @@ func TestAddedViewAnswersOnlyWithAllRows(t *testing.T) {
 	added = true
 	job.Restore()
 	for key := 1; key < rows; key += rows / 50 {
-		wantFirstAnswer(t, key, func() (int, bool, error) { return view.Get(t.Context(), key) })
+		jobtest.WantFirstAnswer(t, key, func() (int, bool, error) { return view.Get(t.Context(), key) })
 	}
-}
-
-func warningsTo(w io.Writer) *slog.Logger {
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

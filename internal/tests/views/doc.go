@@ -1,0 +1,2 @@
+// Package views tests views and live reads of keyed state in whole jobs.
+package views
