@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 )
 
 // bid is the only record type of these tests, because each type is slow to compile. Operators report
@@ -128,5 +129,15 @@ func TestMistakesAreBuildErrors(t *testing.T) {
 		stream.Print(build(stream.FromSlice(j, "in", []bid{})), "")
 		_, err := j.Build()
 		expect.Error(t, err, "job_test.go:", want)
+	}
+}
+
+func TestNaNIsCountedOnce(t *testing.T) {
+	h := streamtest.New(t, func(in bids) bids { return stream.Union(summary(in), top(in, 2)) })
+	nan, one := bid{Key: "a", Price: -1}, bid{Key: "a", Price: 1}
+	h.Push(nan, one)
+	wantSame(t, h.Take(), statsNote("a", stats{1, 0, []bid{nan}}), statsNote("a", stats{2, 1, []bid{one}}), topNote("a", []bid{one}))
+	if n := h.Counter("valuesLeftOut"); n != 2 {
+		t.Errorf("%d values left out, want one for each operator", n)
 	}
 }

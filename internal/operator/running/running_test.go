@@ -1,6 +1,4 @@
-//go:build long
-
-package aggregates
+package running_test
 
 import (
 	"testing"
@@ -10,14 +8,34 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-func TestNaNIsCountedOnce(t *testing.T) {
-	h := streamtest.New(t, func(in bids) bids { return stream.Union(summary(in), top(in, 2)) })
-	nan, one := bid{Key: "a", Price: -1}, bid{Key: "a", Price: 1}
-	h.Push(nan, one)
-	wantSame(t, h.Take(), statsNote("a", stats{1, 0, []bid{nan}}), statsNote("a", stats{2, 1, []bid{one}}), topNote("a", []bid{one}))
-	if n := h.Counter("valuesLeftOut"); n != 2 {
-		t.Errorf("%d values left out, want one for each operator", n)
-	}
+type bid struct {
+	Key   string
+	Price int64
+}
+
+type bids = stream.Stream[bid]
+
+func (b bid) key() string  { return b.Key }
+func (b bid) price() int64 { return b.Price }
+
+func highest(in bids, opts ...stream.Option) bids {
+	higher := func(a, b bid) bid { return bid{a.Key, max(a.Price, b.Price)} }
+	return stream.Reduce(stream.KeyBy(in, bid.key), "highest", higher, opts...)
+}
+
+// top emits the lowest of the n highest bids.
+func top(in bids, n int, opts ...stream.Option) bids {
+	last := func(_ string, best []bid) bid { return best[len(best)-1] }
+	return stream.RunningTop(stream.KeyBy(in, bid.key), "top", n, bid.price, last, opts...)
+}
+
+func TestTopEmitsOnlyWhenItChanges(t *testing.T) {
+	h := streamtest.New(t, func(in bids) bids { return top(in, 2) })
+	h.Push(bid{"a", 5}, bid{"a", 3}, bid{"a", 1})
+	h.Expect(bid{"a", 5}, bid{"a", 3})
+	h.Rescale(2)
+	h.Push(bid{"a", 2}, bid{"a", 9})
+	h.Expect(bid{"a", 5})
 }
 
 // A function that changes a slice in place returns the same bytes as it was given.

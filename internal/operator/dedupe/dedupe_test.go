@@ -1,6 +1,4 @@
-//go:build long
-
-package aggregates
+package dedupe_test
 
 import (
 	"testing"
@@ -12,6 +10,20 @@ import (
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
 )
+
+type bid struct {
+	Key string
+	At  int64
+}
+
+type bids = stream.Stream[bid]
+
+func (b bid) key() string     { return b.Key }
+func (b bid) time() time.Time { return time.UnixMilli(b.At) }
+
+func inEventTime(in bids, ttl time.Duration, opts ...stream.Option) bids {
+	return stream.Dedupe(stream.KeyBy(in, bid.key), "in-event-time", ttl, append(opts, stream.DedupeInEventTime())...)
+}
 
 func TestC22LateRecordsOfDedupeStayLate(t *testing.T) {
 	tag := stream.NewTag[bid]("late")
