@@ -8,4 +8,10 @@
 //
 // A mistake does not end these steps. It is recorded with its call site, and Job.Build returns all of them,
 // including the options that no operator has taken. Nothing here is safe for concurrent use.
+//
+// # Tests
+//
+// The tests of the API cover this package, as do the tests of each operator's invalid declarations:
+//
+//	go test -tags long ./stream
 package declare

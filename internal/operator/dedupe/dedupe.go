@@ -1,4 +1,13 @@
 // Package dedupe holds the operator of stream.Dedupe.
+//
+// # Tests
+//
+// The first command runs the tests beside the operator. The second compares it with a model, and the third has the
+// slow tests.
+//
+//	go test ./internal/operator/dedupe
+//	go test ./internal/tests/operators -run Dedupe
+//	go test -tags long ./internal/tests/aggregates
 package dedupe
 
 import (

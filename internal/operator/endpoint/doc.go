@@ -3,4 +3,11 @@
 //
 // NewSource and NewSink take a connector apart. Only the calls that pass records depend on their type,
 // and only the codecs depend on the types of splits and committables.
+//
+// # Tests
+//
+// The first command runs the tests beside the operators, and the second runs them in whole jobs.
+//
+//	go test ./internal/operator/endpoint
+//	go test -tags long ./runner/embedded ./internal/tests/eventtime ./internal/tests/load
 package endpoint

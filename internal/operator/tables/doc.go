@@ -15,4 +15,13 @@
 //     stored rows are not whole; see repeat.go.
 //
 // docs/internals/format/tables.md lists the states.
+//
+// # Tests
+//
+// The first command runs the tests beside the operator. The second compares it with a model, and the third has the
+// slow tests.
+//
+//	go test ./internal/operator/tables
+//	go test ./internal/tests/operators -run Table
+//	go test -tags long ./table ./internal/tests/tables
 package tables
