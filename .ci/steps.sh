@@ -5,6 +5,7 @@
 # The module of the tests that need libraries which Weir does not use.
 thirdparty=internal/tests/thirdparty
 
+# Checks gofmt and go mod tidy.
 step_format() {
   local unformatted
   unformatted=$(git ls-files -z '*.go' | xargs -0 gofmt -l)
@@ -14,11 +15,12 @@ step_format() {
   go -C "$thirdparty" mod tidy -diff
 }
 
-# The steps lint, api and test need the same compiled packages. Concurrent go commands share only finished work, so
-# without this step they compile many packages two or three times, which costs about six minutes of CPU time.
+# Compiles all packages of the main module and their tests. The steps lint, api and test need the same compiled
+# packages. Concurrent go commands share only finished work, so without this step they compile many packages two or
+# three times, which costs about six minutes of CPU time.
 step_build() { go list -buildvcs=false -export -test ./... > /dev/null; }
 
-# The linters include the type checker and the analyzers of go vet.
+# Runs golangci-lint on all code and tests. The linters include the type checker and the analyzers of go vet.
 step_lint() {
   local lint=$PWD/scripts/golangci-lint.sh
   # With empty caches this step compiles and analyzes every dependency. Fewer garbage
@@ -36,15 +38,17 @@ step_lint() {
   "$lint" run internal/tests/nolsm/*.go
 }
 
-# The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
+# Finds unused code. The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
 step_unused() {
   GOBIN=$work/bin GOFLAGS='' go install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
   GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --allow-parallel-runners --no-config --enable-only unused ./connector/... ./internal/operator
 }
 
-# Each release is compatible with the earlier ones, so the newest stands for all. Exporting the API of one takes minutes.
+# Compares the exported API with the newest release. Each release is compatible with the earlier ones, so the newest
+# stands for all. Exporting the API of one takes minutes.
 step_api() { scripts/check-api.sh "$(tail -n 1 scripts/releases.txt)"; }
 
+# Compares the exported API with each released commit.
 step_api_all() { scripts/check-api.sh; }
 
 # With the tool that has all storages, these tests take over ten minutes of CPU time, so only test-all runs them.
@@ -60,18 +64,21 @@ slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_in
 # The steps kafka and sinks run these campaigns on real servers.
 slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes)$'
 
+# Runs the tests with the tag long, also in the module thirdparty, without the slowest tests.
 step_test() {
   # Tests wait for a part of their time, so one more package than processors keeps the machine busy.
   go test -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -skip "$slow_tests" ./...
   go -C "$thirdparty" test -count=1 ./{api,plain,rabbit,redis,sketch}test
 }
 
+# Adds the slowest tests to the step test, and the jobs and the tool on imitations of cloud storages.
 step_test_all() {
   go test ./...
   go -C "$thirdparty" test -count=1 ./... # The test cache misses changes to the tool that these tests build.
 }
 
-# The clients of the storages take minutes to compile, and few changes affect them.
+# Runs go test without build tags, on all packages but the clients of the storages. The clients of the storages take
+# minutes to compile, and few changes affect them.
 step_test_quick() {
   local packages
   local -x GOFLAGS=$user_goflags
@@ -80,11 +87,12 @@ step_test_quick() {
   go test -ldflags=-w $packages
 }
 
-# This is the test command of the README. It fails if a test without the tag long needs a
-# file with the tag.
+# Runs go test ./... without build tags. This is the test command of the README. It fails if a test without the tag long
+# needs a file with the tag.
 step_test_plain() { GOFLAGS=$user_goflags go test ./...; }
 
-# The go command downloads the toolchain from the module proxy.
+# Runs the step test-all with the newest release of Go, and a few checks with the newest release candidate. The go
+# command downloads the toolchain from the module proxy.
 step_newest_go() {
   local toolchain
   toolchain=$(newest_toolchain)
@@ -110,8 +118,8 @@ check_release_candidate() {
 
 newest_toolchain() { go list -m -f 'go{{.Version}}' go@latest; }
 
-# A user's module may select newer dependencies than go.mod names. The copy includes uncommitted
-# changes. The newest dependencies may need the newest Go.
+# Tests the connectors and Protobuf in a copy of the checkout after go get -u. A user's module may select newer
+# dependencies than go.mod names. The copy includes uncommitted changes. The newest dependencies may need the newest Go.
 step_newest_deps() {
   local copy=$work/newest-deps file toolchain
   toolchain=$(newest_toolchain)
@@ -125,16 +133,23 @@ step_newest_deps() {
   go -C "$copy" test ./connector/... ./codec/protobuf
 }
 
-# The tests also build a job and the tool. They miss changes to those programs if their result is cached.
+# Checks the refusals of a job, the tool, streamtest and savepoint with the tag weir_nolsm. The tests also build a job
+# and the tool. They miss changes to those programs if their result is cached.
 step_nolsm() { go test -count=1 -tags weir_nolsm ./internal/tests/nolsm; }
 
+# Builds a user's module with pinned versions of an old and a current sentry-go, the Prometheus client, Protobuf and
+# gRPC. It checks the error and both remedies of docs/start/install.md.
 step_service() { scripts/check-service.sh pinned; }
 
+# Runs the step service with the newest releases of its libraries.
 step_newest_service() { scripts/check-service.sh newest; }
 
-# The step newest-deps misses a conflict that only the upgrade of another module resolves.
+# Upgrades each dependency of the README's job alone, and compiles the packages that import it. It accepts only an error
+# that docs/start/install.md quotes. The step newest-deps misses a conflict that only the upgrade of another module
+# resolves.
 step_each_dep() { scripts/check-service.sh each; }
 
+# Runs the tests of codecs, connectors and tables, and the model tests of state and operators, with the tag invariants.
 # The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and
 # internal/state/memory.
 step_invariants() {
@@ -144,10 +159,13 @@ step_invariants() {
     ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/...,timeline} ./internal/tests/{aggregates,bytime}
 }
 
+# Installs the tool and the first job from the last commit: from a clone, a git mirror and a proxy folder.
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 
-# The race detector and the tag invariants each need another build of the engine, which takes longer than these tests,
-# so they share one. The selected tests of the operators run whole jobs; their other tests would add minutes.
+# Runs the engine's concurrent packages, a job for each family of operators and two jobs on the test host with the race
+# detector and the tag invariants. The race detector and the tag invariants each need another build of the engine, which
+# takes longer than these tests, so they share one. The selected tests of the operators run whole jobs; their other
+# tests would add minutes.
 step_race_short() {
   local tags=disable_grpc_modules,invariants
   go test -race -tags "$tags,long" -skip ^TestExplorer ./internal/engine/{coord,localcopy,master,stage,worker} \
@@ -170,6 +188,7 @@ backend_packages=(./internal/state/{heap,lsm})
 # that share a processor with other packages miss their deadline of two minutes.
 race_remote_host() { go test -race -timeout 20m -parallel 2 ./internal/host/remote; }
 
+# Runs the race detector on the engine's concurrent packages, recovery, both hosts, the server and the connector kits.
 step_race() {
   go test -race -timeout 20m -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
   race_remote_host
@@ -179,6 +198,7 @@ step_race() {
   go test -race -run 'UnderSnapshots|WithPendingSnapshot|FetchTogether|InUse|Abandoned|FailedFlush|InTheBackground' "${backend_packages[@]}"
 }
 
+# Runs the race detector on all of the engine and its connectors.
 step_race_all() {
   local packages
   packages=$(go list -race ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
@@ -192,6 +212,7 @@ step_race_all() {
   go test -race -timeout 40m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/state/lsm
 }
 
+# Runs the connector's acceptance tests, the tool's tests, the quickstart and a short kill matrix on a real broker.
 step_kafka() {
   install_kafka
   build_short_kill_matrix
@@ -199,17 +220,21 @@ step_kafka() {
   with_broker v2 18192 short_kafka_suite '.*Acceptance' # No other step uses this port.
 }
 
+# Runs the Kafka tests and the whole kill matrix on real brokers with both transaction protocols, and the tests again
+# without direct fetches.
 step_kafka_all() {
   prepare_kafka
   WEIR_KAFKA_BY_CLIENT=1 go test -count=1 ./connector/kafka
   concurrently 'with_broker v2 19192 long_kafka_suite' 'with_broker v1 19292 long_kafka_suite'
 }
 
+# Runs the step kafka, with all tests of the connector, on a real Kafka 3.7.
 step_kafka_3() {
   concurrently 'install_kafka kafka3' build_short_kill_matrix
   with_broker kafka3 19492 short_kafka_suite
 }
 
+# Kills the leaders of three real brokers, also with an unclean election, and lets one broker go silent.
 step_kafka_cluster() {
   local dir=$work/kafka-three brokers
   prepare_kafka
@@ -220,11 +245,14 @@ step_kafka_cluster() {
   scripts/kafka/kafka.sh stop "$dir"
 }
 
+# Runs the whole kill matrix on an in-process broker, with state in memory and on disk.
 step_kill_matrix() {
   build_kill_matrix
   concurrently kill_with_state_in_memory kill_with_state_on_disk
 }
 
+# Lets an earlier release process half of the input of each job in internal/tests/upgrade, and two builds of the
+# checkout the rest. The output must equal that of an uninterrupted run.
 step_upgrade() {
   scripts/build-upgrade-jobs.sh "$work/upgrade"
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
@@ -232,8 +260,12 @@ step_upgrade() {
   stop_servers
 }
 
+# Compares a thousand random jobs with their models, through idle sources, failures, stops and rescales, and 30 on the
+# test host. The step test runs 20 and 1.
 step_random_jobs() { go test -count=1 -timeout 60m ./internal/tests/randomjobs -seeds 1000 -cluster-seeds 30; }
 
+# Checks the resident memory of lsm jobs through a kill, restores and a savepoint, for each shape of state and for 3 GiB
+# in the map of one key. It also runs every seed of state by time, and every feature in the test of age.
 step_large_state() {
   go test -count=1 ./internal/tests/bytime -all
   go test -count=1 -timeout 20m ./internal/tests/age -all
@@ -241,6 +273,7 @@ step_large_state() {
   go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256
 }
 
+# Runs the PostgreSQL tests on a real server, and a short kill matrix for PostgreSQL, local files and S3.
 step_sinks() {
   prepare_sinks build_short_kill_matrix
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
@@ -251,6 +284,8 @@ step_sinks() {
   stop_servers
 }
 
+# Runs the PostgreSQL tests, also those of tables, a standby on S3, and the whole kill matrix for PostgreSQL, local
+# files, S3 and write-ahead Kafka.
 step_sinks_all() {
   local mode
   prepare_sinks
@@ -269,6 +304,7 @@ step_sinks_all() {
   stop_servers
 }
 
+# Tests silent failovers, and runs the kill matrix through PgBouncer and through the promotion of a lagging replica.
 step_postgres_services() {
   prepare_sinks
   real_tests ./connector/postgres ^TestRealSlow "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlowSource -parallel=8"
@@ -277,6 +313,9 @@ step_postgres_services() {
   stop_servers
 }
 
+# Tests the PostgreSQL source through kills under pgbench, restarts, failovers and silent connections. With POSTGRES_BIN
+# of version 17 or later, the failover uses a synchronized slot. A database is copied under random updates, maintenance
+# and kills, also on PostgreSQL 14 and 18.
 step_postgres_source() {
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
   real_tests ./connector/postgres ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
@@ -300,6 +339,7 @@ source_on_version() ( # MAJOR
   real_tests ./connector/postgres '^TestRealSource|^TestRealSlowSourceCopies' "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
 )
 
+# Lets the Kafka sources of tables read the events of Debezium's embedded engine on a real PostgreSQL server.
 step_debezium() {
   need javac default-jdk-headless mvn maven
   scripts/debezium/debezium.sh install
@@ -308,6 +348,7 @@ step_debezium() {
   stop_servers
 }
 
+# Runs the examples, and the weir tool against a running job.
 step_examples() {
   local bin=$work/bin status=0 wrong
   need curl curl
@@ -346,11 +387,14 @@ step_examples() {
   scripts/operate.sh
 }
 
+# Runs the tests of the module bench.
 step_bench() { go -C bench test ./...; }
 
+# Gives each fuzz test 3,000 inputs.
 step_fuzz() { scripts/fuzz.sh 3000x; }
 
-# The lint step vets the host's platform. Only it runs unsafeptr and copylocks, because go vet ignores nolint comments.
+# Vets the code for three other platforms, and checks static binaries and the lsm backend without cgo. The lint step
+# vets the host's platform. Only it runs unsafeptr and copylocks, because go vet ignores nolint comments.
 step_platforms() {
   local platform program
   for platform in linux/arm64 darwin/arm64 windows/amd64; do
@@ -376,8 +420,9 @@ core_packages=(
   ./internal/engine/stage ./internal/tests/operators
 )
 
-# On arm64, Go fuses products with sums, and Weir uses no assembly. An emulator on amd64 cannot show weak memory ordering.
-# It is also slow, so the long tests are omitted.
+# Runs the quickstart and the core's tests for linux/arm64 under qemu-user. On arm64, Go fuses products with sums, and
+# Weir uses no assembly. An emulator on amd64 cannot show weak memory ordering. It is also slow, so the long tests are
+# omitted.
 step_arm64() {
   local emulator=$PWD/scripts/qemu-arm64.sh
   need qemu-aarch64 qemu-user
@@ -386,7 +431,7 @@ step_arm64() {
   go test -exec "$emulator" -timeout 30m "${core_packages[@]}"
 }
 
-# The tests start their own servers, and mostly wait.
+# Runs the JetStream tests and example on real NATS servers. The tests start their own servers, and mostly wait.
 step_jetstream() {
   local -x WEIR_NATS
   WEIR_NATS=$(scripts/nats/nats.sh install)
@@ -394,6 +439,8 @@ step_jetstream() {
   real_tests ./examples/jetstream ^TestReal
 }
 
+# Runs the JetStream tests with the race detector, on a slow link and on NATS 2.12. It then runs the whole kill matrix
+# from JetStream to JetStream, and kills the leaders of three real servers.
 step_jetstream_all() {
   local -x WEIR_NATS
   WEIR_NATS=$(scripts/nats/nats.sh install)
@@ -411,17 +458,20 @@ step_jetstream_all() {
   kill_matrix JetStreamLeaders -sink jetstream-cluster -leaders 8
 }
 
+# Tests the manual's source for RabbitMQ on classic and quorum queues, through failures of the job and of the server.
 step_rabbitmq() {
   scripts/rabbitmq/rabbitmq.sh start "$work/rabbitmq"
   real_tests "$thirdparty/rabbittest" ^TestReal "WEIR_RABBITMQ=$work/rabbitmq"
   scripts/rabbitmq/rabbitmq.sh stop "$work/rabbitmq"
 }
 
+# Tests the manual's source for Redis Streams through failures of the job and of the server.
 step_redis() {
   need redis-server redis-server
   real_tests "$thirdparty/redistest" ^TestReal WEIR_REDIS=1
 }
 
+# Tests S3, Azure, HDFS and the schema registry on real servers.
 step_storages() {
   local s3=WEIR_S3=$work/s3 azurite=WEIR_AZURITE=$work/azurite hdfs=WEIR_HDFS=$work/hdfs
   need java default-jre-headless mvn maven npm npm curl curl
@@ -441,7 +491,8 @@ step_storages() {
   stop_servers
 }
 
-# The files and records of other writers must give the values that their own libraries read back.
+# Exchanges data with pyarrow, pandas, DuckDB, fastavro and Confluent's Python serializers. The files and records of
+# other writers must give the values that their own libraries read back.
 step_interop() {
   local packages=(./connector/file/... ./connector/filesink ./connector/kafka/registry/...)
   need python3 python3-venv
@@ -450,12 +501,15 @@ step_interop() {
   grep -e '^--- PASS' "$work/interop.log" || fail "no test compared Weir with another library"
 }
 
+# Lets Spark read the output of the file sink.
 step_spark() {
   need python3 python3-venv java default-jdk-headless
   scripts/python.sh --spark install
   real_tests ./connector/file/parquet ^TestRealSpark "WEIR_PYTHON=$PWD/scripts/python.sh"
 }
 
+# Checks the Java shim with its linter and tests, and its checked-in jar. It then runs the quickstart on a real cluster,
+# and Flink's client against a job.
 step_flink() {
   prepare_flink
   scripts/flink/shim.sh check
@@ -463,22 +517,28 @@ step_flink() {
   scripts/flink/client.sh "$work/client"
 }
 
+# Checks the dashboard's types, style and checked-in files, and tests it in Chromium against real jobs.
 step_dashboard() {
   need node nodejs npm npm chromium chromium
   scripts/dashboard.sh check
   scripts/dashboard.sh test
 }
 
+# Runs the test cases of the alert rules, and tries the rules and the Grafana dashboard's queries on a real Prometheus.
 step_prometheus() {
   need prometheus prometheus promtool prometheus
   real_tests ./deploy ^TestReal WEIR_PROMETHEUS=1
 }
 
+# Checks the Dockerfile's commands, the systemd unit, the Kubernetes manifests on a real API server, and a rolling
+# update, also to an incompatible version.
 step_deploy() {
   need curl curl jq jq openssl openssl systemd-analyze systemd
   scripts/check-deploy.sh
 }
 
+# Runs the examples and five shuffles at a parallelism of 128 on the test host, and then the tests on real Flink
+# clusters, one of them with a real Kafka broker.
 step_flink_all() {
   local log=$work/flink-all.log
   local -x WEIR_NATS
@@ -496,7 +556,8 @@ step_flink_all() {
   with_broker v2 19192 flink_kafka_suite
 }
 
-# The step "flink" covers the newest version.
+# Compiles the shim against Flink 1.20, and runs the quickstart on 1.20, 2.0, 2.1 and 2.2. The step "flink" covers the
+# newest version.
 step_flink_versions() {
   local version
   prepare_flink
@@ -507,6 +568,8 @@ step_flink_versions() {
   done
 }
 
+# Tests kills, high availability and application mode on Flink 1.20, and moves a job from there to 2.3 and to one
+# process.
 step_flink_oldest() {
   local oldest
   oldest=$(scripts/flink/flink.sh versions | sed -n 1p)
@@ -516,6 +579,7 @@ step_flink_oldest() {
   FLINK_VERSION=$oldest WEIR_FLINK=1 kill_matrix 'Flink(Kills|JobManagerKills|ApplicationMode|Upgrade|Health|Autoscaling)$' -flink-kills 10 -jobmanager-kills 2
 }
 
+# Compares a job of a hundred stages on Flink 1.20 and 2.3 with the embedded job, through a kill and a rescale.
 step_flink_shop() {
   local version
   prepare_flink
@@ -529,6 +593,7 @@ step_flink_shop() {
   done
 }
 
+# Compares sessions, the inner interval join, patterns and the Nexmark queries with Apache Flink.
 step_flink_parity() {
   need java default-jdk-headless javac default-jdk-headless mvn maven
   WEIR_FLINK_PARITY=1 go -C bench test -count=1 -timeout 20m ./parity
