@@ -129,7 +129,7 @@ var options = append([]*Option{
 		Help: "Whether the stages of one depth and parallelism share a vertex on Flink. With auto, they do in a job of more than 64 stages."},
 	{Key: WatermarkInterval, Kind: duration(1e6), Default: inMillis(settings.DefaultWatermarkInterval),
 		Specials: []Special{{Text: "0", Note: "periodic watermarks cannot be turned off, so the default interval applies"}},
-		Help:     "How often sources emit watermarks."},
+		Help:     "How often a busy subtask emits watermarks."},
 	{Key: RuntimeMode, Kind: choice(Streaming, Batch, Automatic), Default: Streaming, Flag: "runtime-mode", Arg: "MODE",
 		Help: "STREAMING, BATCH or AUTOMATIC. BATCH needs bounded sources: event time does not advance until they end, and results are emitted once, at the end. AUTOMATIC selects BATCH if all sources are bounded."},
 	{Key: CheckWire, Kind: boolean(), Default: "false", Flag: "check-wire", FlagYields: true,
