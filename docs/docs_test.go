@@ -99,11 +99,25 @@ func anchors(text string) []string {
 func TestEveryPageIsInTheIndex(t *testing.T) {
 	all := pages(t)
 	for page := range all {
-		name := filepath.ToSlash(page)
-		if !strings.HasPrefix(name, "../") && !strings.Contains(name, "/adr/") && name != "README.md" && !strings.Contains(all["README.md"], "]("+name+")") {
-			t.Errorf("README.md does not link to %s", name)
+		if strings.HasPrefix(page, "..") || page == "README.md" {
+			continue
+		}
+		index := indexOf(all, page)
+		name, err := filepath.Rel(filepath.Dir(index), page)
+		if err != nil || !strings.Contains(all[index], "]("+filepath.ToSlash(name)+")") {
+			t.Errorf("%s does not link to %s", index, page)
 		}
 	}
+}
+
+// indexOf returns the nearest README.md other than the page, in the page's folder or above it.
+func indexOf(all map[string]string, page string) string {
+	for dir := filepath.Dir(page); dir != "."; dir = filepath.Dir(dir) {
+		if index := filepath.Join(dir, "README.md"); index != page && all[index] != "" {
+			return index
+		}
+	}
+	return "README.md"
 }
 
 var (

@@ -3,6 +3,8 @@
 //
 //	go run ./examples/orderpayments run --orders orders.jsonl --payments payments.jsonl
 //
+// Without these flags it reads sample files.
+//
 // Both files hold JSON lines that are out of order by at most a minute. An id is a string or a number,
 // and the ids 1 and "1" differ.
 //
