@@ -13,6 +13,8 @@
 #   bench/compare.sh streams [yes] [no]
 #   bench/compare.sh plain [JOB ...]
 #   bench/compare.sh live [FLAG ...] [ROW ...]
+#   bench/compare.sh downtime [FLAG ...]
+#   bench/compare.sh cores [totals] [events]
 #
 # Three groups of the default run have other baselines, and can be named as jobs: "timely"
 # compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
@@ -48,6 +50,11 @@
 #
 # live compares the delay and the CPU time of jobs that keep up with a topic; see live/doc.go for its rows and flags.
 # DURATION is the number of seconds that each run is measured (default 60), and PAIRS is 3 by default.
+#
+# downtime alternates the pauses of bench/downtime, which gets the flags, with those of Flink on RocksDB. It prints a line
+# for each event. KEYS is the number of keys (default 4 million), and PAIRS is 3 by default.
+#
+# cores compares Weir on one core with Weir on more; see cores.sh.
 #
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
@@ -294,13 +301,25 @@ compare_live() { # [FLAG ...] [ROW ...]
   "$bin/live" -servers "$KAFKA" "${flags[@]}" "$@"
 }
 
-if [[ ${1:-} == @(orders|budget|tables|live) ]]; then
+compare_downtime() { # [FLAG ...]
+  local keys=${KEYS:-4000000}
+  build downtime
+  for _ in $(seq "${PAIRS:-3}"); do
+    mkdir "$bin/flink"
+    HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" \
+      ./flink/run.sh downtime values "$keys" rocksdb 2>"$bin/log" || { cat "$bin/log" >&2; return 1; }
+    rm -rf "$bin/flink"
+    "$bin/downtime" -keys "$keys" -local-copy -events error,move,rescale,edit "$@"
+  done
+}
+
+if [[ ${1:-} == @(orders|budget|tables|live|downtime) ]]; then
   "compare_$1" "${@:2}"
   exit
 fi
-if [ "${1:-}" = events ]; then
-  . ./events.sh
-  compare_events "${@:2}"
+if [[ ${1:-} == @(events|cores) ]]; then
+  . "./$1.sh"
+  "compare_$1" "${@:2}"
   exit
 fi
 build rate

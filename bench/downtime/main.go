@@ -134,9 +134,11 @@ func cause(event string, old *child, dir string) (*child, figures, time.Time) {
 	case "kill": // The process is killed, and is started again on the same machine.
 	case "move": // It is stopped, and is started on a new machine.
 		*machine++
-	case "rescale": // It is stopped, and is started with one more subtask.
+	case "rescale": // It is stopped, and is started on a new machine with one more subtask.
+		*machine++
 		*subtasks++
-	case "edit": // It is stopped, and is started with one more state.
+	case "edit": // It is stopped, and is started on a new machine with one more state.
+		*machine++
 		*edited++
 	case "savepoint": // It is stopped with a savepoint, and resumes from that.
 		signal = syscall.SIGUSR2

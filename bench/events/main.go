@@ -25,10 +25,10 @@ import (
 )
 
 type options struct {
-	load, incremental, localCopy      bool
-	events, parallelism               int
-	servers, backend, memory, profile string
-	format, codec                     string
+	load, incremental, localCopy, scale bool
+	events, parallelism, rounds         int
+	servers, backend, memory, profile   string
+	format, codec                       string
 }
 
 func main() {
@@ -49,6 +49,8 @@ func main() {
 	flag.BoolVar(&o.localCopy, "local-copy", false, "keep a local copy of the newest checkpoint")
 	flag.IntVar(&o.parallelism, "p", 2, "parallelism")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
+	flag.BoolVar(&o.scale, "scale", false, "print a table for 1, 2, 4 and more cores, up to -p")
+	flag.IntVar(&o.rounds, "rounds", 3, "with -scale: runs for each number of cores")
 	flag.Parse()
 	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "events:", err)
@@ -76,6 +78,9 @@ func run(o options) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if o.scale {
+		return scale(ctx, o)
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(o.servers), kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerBatchMaxBytes(64<<10))
 	if err != nil {
 		return err

@@ -129,12 +129,18 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	panic("unknown job " + job)
 }
 
-// recordsPerMilli is the number of records in a millisecond of event time, for each source subtask.
-const recordsPerMilli = 5
+// recordsPerMilli is the number of records in a millisecond of event time, for all source subtasks together. A window of
+// a minute thus has 600,000 records at every parallelism.
+const recordsPerMilli = 10
+
+// paymentDelayMillis is the event time from an order to its payment.
+const paymentDelayMillis = 10_000
 
 // generator returns the function that makes record i. Each source subtask reads share records.
 func generator(o options, share int64) func(i int64) order {
-	job, customers, fullLead := o.job, o.keys, o.lead.Milliseconds()*recordsPerMilli&^1
+	job, customers, subtasks := o.job, o.keys, o.parallelism
+	fullLead := o.lead.Milliseconds() * recordsPerMilli / subtasks &^ 1
+	delay := paymentDelayMillis*recordsPerMilli/subtasks | 1 // A payment has an odd number, and its order an even one.
 	var text strings.Builder
 	for i := range uint64(1 << 20) {
 		text.WriteByte('a' + byte(mix(i)%26))
@@ -144,14 +150,14 @@ func generator(o options, share int64) func(i int64) order {
 		h, number, place, payment := mix(^uint64(i)), i, i%share, i&1 == 1
 		if payment {
 			lead := leadOf(job, fullLead, place)
-			number, place = number+lead-50001, place+lead
+			number, place = number+lead-delay, place+lead
 		}
 		at := h >> 20 % (1<<20 - 100)
 		return order{
 			ID:       "order-" + strconv.FormatUint(mix(uint64(number)), 16),
 			Customer: "customer-" + strconv.FormatUint(mix(uint64(i))%customers, 10),
 			Note:     strings.Clone(notes[at : at+100]),
-			TS:       place / recordsPerMilli, Amount: int64(h & 1023), Payment: payment,
+			TS:       place * subtasks / recordsPerMilli, Amount: int64(h & 1023), Payment: payment,
 		}
 	}
 }

@@ -26,21 +26,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-const parallelism = 2
-
 type options struct {
 	job, backend, memory, profile string
-	records                       int64
+	records, parallelism          int64
 	keys                          uint64
 	share                         int64
 	interval, limit, lead         time.Duration
-	incremental, restart          bool
+	rounds                        int
+	incremental, restart, scale   bool
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.job, "job", "join", "one of "+strings.Join(jobs, ", "))
-	flag.Int64Var(&o.records, "records", 4e6, "number of records, even")
+	flag.Int64Var(&o.records, "records", 4e6, "number of records, a multiple of -p")
 	flag.Uint64Var(&o.keys, "keys", 1e5, "number of customers")
 	flag.StringVar(&o.backend, "backend", "lsm", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
@@ -51,6 +50,9 @@ func main() {
 	flag.BoolVar(&o.restart, "restart", false, "restart the job halfway, and compare the rates before and after")
 	flag.DurationVar(&o.limit, "limit", 15*time.Minute, "cancel the job after this time, and report the rate so far")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
+	flag.Int64Var(&o.parallelism, "p", 2, "parallelism")
+	flag.BoolVar(&o.scale, "scale", false, "print a table for 1, 2, 4 and more cores, up to -p; -records is per core")
+	flag.IntVar(&o.rounds, "rounds", 3, "with -scale: runs for each number of cores")
 	flag.Parse()
 	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "orders:", err)
@@ -62,8 +64,13 @@ func run(o options) error {
 	if !slices.Contains(jobs, o.job) {
 		return fmt.Errorf("unknown job %q; use one of %s", o.job, strings.Join(jobs, ", "))
 	}
-	if o.records <= 0 || o.records%parallelism != 0 || o.keys == 0 {
-		return errors.New("-records must be positive and even, and -keys must be positive")
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if o.scale {
+		return scale(ctx, o)
+	}
+	if o.parallelism <= 0 || o.keys == 0 || o.records <= 0 || o.records%o.parallelism != 0 {
+		return errors.New("-p and -keys must be positive, and -records must be a positive multiple of -p")
 	}
 	if o.share > 0 {
 		state, err := measureState()
@@ -82,8 +89,6 @@ func run(o options) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
 	if o.restart {
 		return measureRestart(ctx, o, dir)
 	}
@@ -93,7 +98,7 @@ func run(o options) error {
 // build returns the job, which adds its results to sum.
 func build(o options, dir string, generate func(int64) order, sum *atomic.Int64) func(*stream.Job) {
 	return func(j *stream.Job) {
-		j.Parallelism(parallelism)
+		j.Parallelism(int(o.parallelism))
 		j.StateBackend(stream.StateBackend(o.backend))
 		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval, Incremental: o.incremental})
 		s := stream.From(j, "source", datagen.Source(o.records, generate), sourceTime(o.job))
@@ -111,7 +116,7 @@ func runnerOptions(o options, dir string) []runner.Option {
 // measure runs the job with its files in dir, and prints one line. The rate of a finished job
 // excludes the first third of the records.
 func measure(ctx context.Context, o options, dir string) error {
-	share := o.records / parallelism
+	share := o.records / o.parallelism
 	record := generator(o, share)
 	var steady, progress, sum atomic.Int64
 	generate := func(i int64) order {

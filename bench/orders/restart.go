@@ -43,7 +43,7 @@ type part struct {
 // runPart runs the job until it has a result and has read skipped records, measures the next records, and stops it.
 func runPart(ctx context.Context, o options, dir string, skipped, measured int64) (part, error) {
 	var read, sum atomic.Int64
-	record := generator(o, o.records/parallelism)
+	record := generator(o, o.records/o.parallelism)
 	generate := func(i int64) order {
 		if i&1023 == 0 {
 			read.Add(1024)

@@ -75,7 +75,7 @@ func main() {
 	switch {
 	case err != nil:
 	case f.scale:
-		err = scale(ctx, f, os.Args[1:])
+		err = scale(ctx, f)
 	case f.contention != "":
 		err = withContentionProfiles(f.contention, func() error { return run(ctx, f) })
 	default:

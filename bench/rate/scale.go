@@ -8,44 +8,29 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"runtime"
 	"runtime/pprof"
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/bench/internal/scaling"
 )
 
-// scaleSteps returns the powers of two below highest, and highest.
-func scaleSteps(highest int) (steps []int) {
-	for p := 1; p < highest; p *= 2 {
-		steps = append(steps, p)
-	}
-	return append(steps, highest)
-}
-
-// scale repeats the command line args at each parallelism, and prints a table. Each run is a process
-// of its own, so that it has its own peak memory.
-func scale(ctx context.Context, f flags, args []string) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
+// scale repeats the command line at each parallelism, and prints a table.
+func scale(ctx context.Context, f flags) error {
 	highest := runtime.GOMAXPROCS(0)
 	if slices.Contains(f.given, "parallelism") {
 		highest = f.parallelism
 	}
 	fmt.Println("| Parallelism | M records/s | Speedup | CPU µs per record | Peak MB | Checkpoints | Warnings |\n|---|---|---|---|---|---|---|")
 	var first float64
-	for _, p := range scaleSteps(highest) {
-		cmd := exec.CommandContext(ctx, self, append(slices.Clone(args), "-scale=false", "-json", fmt.Sprint("-parallelism=", p),
+	for _, p := range scaling.Steps(highest) {
+		out, err := scaling.Repeat(ctx, p, "-scale=false", "-json", fmt.Sprint("-parallelism=", p),
 			fmt.Sprint("-records=", f.records*int64(min(p, runtime.GOMAXPROCS(0)))),
-			fmt.Sprint("-checkpoint-interval=", cmp.Or(f.interval, time.Second)))...)
-		cmd.Env, cmd.Stderr = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", p)), os.Stderr
-		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // The run removes its checkpoints.
+			fmt.Sprint("-checkpoint-interval=", cmp.Or(f.interval, time.Second)))
 		var r result
-		out, err := cmd.Output()
 		if err == nil {
-			err = json.Unmarshal(out, &r)
+			err = json.Unmarshal([]byte(out), &r)
 		}
 		if err != nil {
 			return fmt.Errorf("parallelism %d: %w", p, err)

@@ -67,6 +67,7 @@ public class Downtime {
     while (!live) Thread.sleep(10);
     Thread.sleep(20_000);
     for (String event : List.of("error", "move", "rescale", "edit")) {
+      new ProcessBuilder("sync").start().waitFor(); // As in bench/downtime, no event waits for earlier writes.
       if (!event.equals("error")) { job.cancel().get(); Thread.sleep(2000); }
       long at = System.currentTimeMillis(), read = Remote.DOWN.bytes.get(), written = Remote.UP.bytes.get();
       edited = event.equals("edit");
