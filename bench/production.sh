@@ -4,6 +4,10 @@
 # Where state is steady, Flink reads enough records for more than 20 s on two cores. A first run
 # of Weir on the same records checks the sum, if the job has one, and gives the number of records that
 # Weir needs for DURATION seconds (default 23). In index and the Kafka jobs both read the same records.
+#
+# Flink has object reuse and a fixed, pre-touched heap. The operators on timely dataflow are Rust with plain hash maps
+# and no checkpoints. The rates of the Kafka jobs cover the whole run, including the last commit, and the other rates
+# exclude its first third.
 
 # baseline, records, keys
 production_workload() { # JOB

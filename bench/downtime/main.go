@@ -13,7 +13,9 @@
 //	rss       the peak resident memory of its process, which for "error" includes the earlier attempts
 //
 // The line "steady" has the bytes that are written for each checkpoint while nothing happens, and the peak memory
-// of the running job.
+// of the running job. The storage and all imitated machines share one disk, which is synced before each event.
+//
+// "bench/compare.sh downtime" alternates the program with the same job on Flink, which has RocksDB and local recovery.
 package main
 
 import (

@@ -1,6 +1,17 @@
 // Command events measures a whole pipeline from Kafka to Kafka, on records of an ordinary size and shape. Run it once
-// with -load. ../README.md describes the job, and ../flink has the same one. With the first argument "job" it is an
-// ordinary Weir program.
+// with -load. With the first argument "job" it is an ordinary Weir program.
+//
+// The job reads events of a web shop from 48 partitions. An event has about 480 bytes of JSON, with a nested object, a
+// map and a list, and is compressed with LZ4. The job removes duplicates within an hour, so its state grows with the
+// number of events. It sums per page and minute and per session, and writes the events and both reports to Kafka,
+// exactly once. It takes a checkpoint every 10 s, and its rate includes the last commit.
+//
+// "bench/compare.sh events" alternates it with the same job on Flink, which has a heap of 5 GB. That command fails
+// unless the reports of both engines have the same number of rows and the same sum.
+//
+// With -format protobuf, the events are Protobuf messages, and the reports stay JSON. Weir uses the methods that
+// vtprotobuf generates, or protobuf.For with -codec library. Flink uses the classes that protoc generates, with a
+// serializer that calls them directly instead of Kryo.
 package main
 
 import (

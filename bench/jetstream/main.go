@@ -4,6 +4,10 @@
 //
 // It starts the server itself. The bare client and Weir alternate in one process. Each writes a new stream,
 // and both read the stream of the bare client.
+//
+// A stream is on disk, and gets 400,000 messages of 100 bytes. The bare client publishes asynchronously and reads with
+// an ordered consumer, both with the library's defaults. Weir runs jobs with one subtask and a checkpoint every second,
+// which are timed from their start to their last commit.
 package main
 
 import (

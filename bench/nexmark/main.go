@@ -1,5 +1,13 @@
-// Command nexmark measures queries of the Nexmark benchmark, and compares their rates and results
-// with those of Apache Flink. See bench/README.md.
+// Command nexmark measures queries of the Nexmark benchmark. With -compare, it compares their rates and results with
+// those of Apache Flink, which uses the DataStream API, object reuse and a fixed heap of 10 GB. No job takes
+// checkpoints.
+//
+// Both engines generate the same events with the algorithm of connector/nexmark, and discard the results of the timed
+// run. A separate run adds up hashes of all rows, or of the last row per key for q4, q9, q15 and q18. The command fails
+// if the sums differ. That run also warms up Flink, which is timed from its first event to its last result. Weir is
+// timed from the start of the job to its end.
+//
+// The queries have the same steps on both engines, except for q15, where each has the faster of two plans.
 package main
 
 import (

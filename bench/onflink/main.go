@@ -2,6 +2,21 @@
 // and as a PyFlink job on the same cluster, and on Weir's embedded runner. It also measures bench/shop and
 // bench/events on that cluster. Start it with run.sh.
 //
+// The count takes a checkpoint every 5 s, and the two subtasks of each vertex run in different TaskManagers. The JVMs
+// use the parallel collector, and first run one Java job and one Weir job that are not counted. The Java job has the
+// hashmap backend, object reuse, a handwritten serializer and a mutable counter.
+//
+// Each counting subtask records its own progress. The figures cover the last two thirds of the records, so they exclude
+// the start and the end of the job. CPU time is that of the JobManager, the TaskManagers and all their child processes.
+// A run fails unless its number of records and the sum of all counts that it stored are correct.
+//
+// The shop has a file sink for each report and a checkpoint every 10 s. Its load lasts from the submit until the
+// reports are committed and equal those of the embedded job. After another 10 s, the command measures 30 s without
+// input. The first round runs on a new cluster, whose JVMs still compile Flink's code.
+//
+// The pipeline of bench/events reads 2 million events, in Weir and in Java. It is timed from the submit to the last
+// commit, after one round that is not counted.
+//
 // With the first argument "job" it is the Weir job itself.
 package main
 

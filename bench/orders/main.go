@@ -1,5 +1,3 @@
-// Command orders measures the rate and the peak memory of jobs whose state has maps and buffers
-// of records, with checkpoints. "bench/compare.sh orders" compares it with Flink.
 package main
 
 import (

@@ -36,6 +36,12 @@
 //
 // For flink/run.sh, FILL=1 corresponds to -fill, and VALUE=100 to -value-bytes 100.
 //
+// # Kafka jobs
+//
+// kafka-load writes the input: uncompressed JSON records of about 85 bytes, in 4 partitions, with 100 records per
+// millisecond of event time. kafka-read decodes the records into a struct and discards them. kafka-window sums per key
+// in windows of 10 s, with 2 s of disorder, and writes JSON to a new topic of 4 partitions, exactly once.
+//
 // # Output
 //
 // In the JSON output, cpu_us_per_record covers the whole process. batch_gap_p999_us measures the time between the

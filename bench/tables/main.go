@@ -1,5 +1,8 @@
 // Command tables measures the query of examples/revenue on generated changes, with a checkpoint every
 // five seconds. "bench/compare.sh tables" compares it with Flink SQL.
+//
+// The job inserts 100,000 customers in 100 regions and a million orders. It then applies 10 million upserts and
+// deletions, of which 2 % move a customer. The rate includes the insertions.
 package main
 
 import (
