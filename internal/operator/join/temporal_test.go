@@ -89,7 +89,7 @@ func TestInvalidTemporalJoins(t *testing.T) {
 	for want, join := range map[string]joiner{
 		"the retention 0s: it must be at least 1ms, or stream.KeepForever": temporal(false, 0),
 		"the function of DeleteWhen is nil":                                temporal(false, ms, stream.DeleteWhen[rec](nil)),
-		"but the second stream has the type join_test.rec":                      temporal(false, ms, stream.DeleteWhen(func(string) bool { return false })),
+		"but the second stream has the type join_test.rec":                 temporal(false, ms, stream.DeleteWhen(func(string) bool { return false })),
 		"ExclusiveLower is an option of interval joins":                    temporal(false, ms, stream.ExclusiveLower()),
 	} {
 		expectError(t, buildError(join), "temporal_test.go:", want)
