@@ -5,6 +5,7 @@ package streamtest_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,4 +55,23 @@ func TestTimeToLiveFollowsTheClock(t *testing.T) {
 	h.AdvanceClock(60 * time.Second)
 	h.Push(mention{"a", "t"}, mention{"b", "u"})
 	h.Expect("a[r s t] 3", "b[u] 1")
+}
+
+// The test's clock starts in 1970, so by the real clock every snapshot of a harness is decades old.
+func TestDowntimeFollowsTheClock(t *testing.T) {
+	const warning = "down for longer than a time to live"
+	for downtime, want := range map[time.Duration]bool{0: false, 99 * time.Second: false, 101 * time.Second: true} {
+		logged := logs(t, func(t testing.TB) {
+			h := streamtest.Process(t, mention.key, newLately)
+			h.Push(mention{"a", "p"})
+			h.Expect("a[p] 1")
+			resumed := streamtest.StartAt(h.Now().Add(downtime))
+			h = streamtest.Process(t, mention.key, newLately, streamtest.From(h.Snapshot()), resumed)
+			h.Push(mention{"b", "p"})
+			h.Expect("b[p] 1")
+		})
+		if got := strings.Contains(logged, warning); got != want {
+			t.Errorf("after %v: warned is %v, want %v:\n%s", downtime, got, want, logged)
+		}
+	}
 }

@@ -12,8 +12,8 @@ import (
 // warnOfExpiredState names the operators with a state that has expired completely since the snapshot. A time to live
 // follows the wall clock, so the backlog of a longer pause meets no state: with 10 minutes and hourly runs, a duplicate
 // passes although it was written a second after its original.
-func warnOfExpiredState(r *worker.Restored, g *graph.Graph, from *snapshot.Metadata, log *slog.Logger) {
-	downtime := time.Since(time.UnixMilli(from.Triggered))
+func warnOfExpiredState(r *worker.Restored, g *graph.Graph, from *snapshot.Metadata, now time.Time, log *slog.Logger) {
+	downtime := now.Sub(time.UnixMilli(from.Triggered))
 	for _, n := range g.Nodes {
 		body, ok := n.Body.(interface {
 			ShortestTTL(*snapshot.Operator) (string, time.Duration)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -22,6 +23,9 @@ type PlanOptions struct {
 	// ByStage, if it is not nil, selects graph.Graph.PlanScalable or, with Fused, graph.Graph.PlanFused.
 	ByStage map[string]int
 	Fused   bool
+	// Now is the time of the restore by the job's clock, which a test harness controls. If it is zero, the real clock
+	// applies.
+	Now time.Time
 	worker.RestoreOptions
 }
 
@@ -106,7 +110,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
 	}
-	warnOfExpiredState(r, g, from, log)
+	warnOfExpiredState(r, g, from, cmp.Or(o.Now, time.Now()), log)
 	for _, note := range jsonFormNotes(r, g) {
 		log.Warn("state stays JSON, as in the restored snapshot", "snapshot", from.ID, "note", note.Text)
 	}
