@@ -27,7 +27,7 @@
 //   - A checkpoint is complete only when its _metadata is durable and the ledger, read
 //     afterwards, has no newer claim. So either a newer attempt sees the checkpoint, or
 //     the older attempt learns that it is fenced.
-//   - Only a completed checkpoint causes commits, or the deletion of older checkpoints.
+//   - Only a completed checkpoint causes commits, or the deletion of older checkpoints (core_complete.go).
 //   - Every snapshot lists all committables up to its barrier whose commit has not
 //     returned, so recovery can commit them again.
 //   - A shared file is deleted only when no snapshot refers to it and no checkpoint in

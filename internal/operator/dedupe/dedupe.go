@@ -2,11 +2,12 @@
 //
 // # Tests
 //
-// The first command runs the tests beside the operator. The second compares it with a model, and the third has the
-// slow tests.
+// The first command runs the tests beside the operator. The second compares it with a model, and the third checks that
+// its state stays bounded. The last suite, which other operators share, has its stored snapshots and build errors.
 //
 //	go test ./internal/operator/dedupe
 //	go test ./internal/tests/operators -run Dedupe
+//	go test -tags long ./internal/tests/age -run Dedupe
 //	go test -tags long ./internal/tests/aggregates
 package dedupe
 

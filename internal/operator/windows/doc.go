@@ -2,6 +2,9 @@
 // and their variants. An aggregate of tumbling or sliding event-time windows with the default trigger runs on package
 // pane, and all other windows run on package general.
 //
+// A record is late for a window once the watermark has reached the window's last millisecond plus the allowed lateness.
+// Each of the two engines applies that rule: paneOp.locate in panes.go, and Engine.closed in general/engine.go.
+//
 // # Tests
 //
 // The first command runs the tests beside the operator, and also the slow ones if you add -tags long. The second
