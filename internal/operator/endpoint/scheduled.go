@@ -56,7 +56,7 @@ func (o *sourceOp) checkTimeCaughtUp() {
 	}
 }
 
-// alignedTime returns the event time with which the subtask takes part in watermark alignment.
+// alignedTime returns the event time with which the subtask's splits take part in watermark alignment.
 //
 // In a scheduled run only the splits with a backlog count. If one topic ends at 10:00 and another at 12:00, the second
 // would otherwise stay paused at 10:00, and the run would never end.

@@ -283,8 +283,6 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	o.splits.Advance()
 	o.LeaveUserCode()
 	o.newSplit.warn(false)
-	aligned, alignedIdle := o.alignedTime()
-	o.align.report(now, aligned, alignedIdle)
 	if !o.warnedNoSplits && o.splits.Waiting() >= time.Minute {
 		o.warnedNoSplits = true
 		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
@@ -292,6 +290,8 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	o.ahead.publish(o.Context.Metrics, o.splits)
 	o.warnIfStanding()
 	wm, idle := o.shared.advance(o.splits, o.timeLimit(reading))
+	own, ownIdle := o.alignedTime()
+	o.align.report(now, own, wm, ownIdle)
 	o.checkTimeCaughtUp()
 	return wm, idle
 }

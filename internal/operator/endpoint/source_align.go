@@ -18,10 +18,14 @@ type aligner struct {
 	member alignment.Member
 	// limit is the alignment limit with which the splits were last compared.
 	limit int64
-	// own is the watermark of the last call of report.
-	own int64
 	// dueSplits is true if splits may have advanced since that comparison.
 	dueSplits bool
+	// own is the watermark of the subtask's splits at the last call of report. It decides whether the subtask is held.
+	own int64
+	// holdsAt is the watermark at which the subtask holds back the group: own, or the emitted watermark if that is
+	// higher. After the switch of a hybrid source, for example, a subtask emits the end of the previous source even if
+	// it has read none of it. Consumers then wait for the other sources to get that far, so those must not be paused.
+	holdsAt int64
 	// reportedWatermark is the last reported watermark, and reportedAt is the time of that
 	// report. Both are valid if known is true.
 	reportedWatermark, reportedAt int64
@@ -32,31 +36,33 @@ type aligner struct {
 }
 
 func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
-	a.Alignment, a.own = to, watermark.None
+	a.Alignment = to
+	a.own, a.holdsAt = watermark.None, watermark.None
 	if to.Group != "" && c.Alignment != nil {
 		a.member = c.Alignment.Join(to.Group, to.Drift, c.Wake)
 		a.limit, a.dueSplits = a.member.Limit(), true
 	}
 }
 
-// report sends the watermark to the group once per interval, and whenever it has advanced by the
+// report sends holdsAt to the group once per interval, and whenever it has advanced by the
 // drift, because other sources may then have reached their limit.
-func (a *aligner) report(now, watermark int64, idle bool) {
+func (a *aligner) report(now, own, emitted int64, idle bool) {
 	a.wasHeld, a.dueSplits = a.held, true
-	a.own = watermark
-	if a.member == nil || !idle && watermark == connector.NoTimestamp {
+	a.own = own
+	a.holdsAt = max(own, emitted)
+	if a.member == nil || !idle && a.holdsAt == connector.NoTimestamp {
 		return
 	}
-	if a.known && now-a.reportedAt < a.Interval && watermark < addCapped(a.reportedWatermark, a.Drift) {
+	if a.known && now-a.reportedAt < a.Interval && a.holdsAt < addCapped(a.reportedWatermark, a.Drift) {
 		return
 	}
 	a.reportedAt, a.known = now, true
-	a.send(watermark, idle)
+	a.send(idle)
 }
 
-func (a *aligner) send(watermark int64, idle bool) {
-	a.reportedWatermark = watermark
-	a.member.Report(watermark, idle)
+func (a *aligner) send(idle bool) {
+	a.reportedWatermark = a.holdsAt
+	a.member.Report(a.holdsAt, idle)
 }
 
 func (a *aligner) leave() {
@@ -73,17 +79,16 @@ func (o *sourceOp) isHeld() (bool, error) {
 	if a.member == nil || o.load.awaited(o.Context) || o.queue.stop != nil {
 		return false, nil
 	}
-	own := a.own
 	if limit := a.member.Limit(); limit != a.limit || a.dueSplits {
 		a.limit, a.dueSplits = limit, false
-		if err := o.alignSplits(min(limit, addCapped(own, a.Drift))); err != nil {
+		if err := o.alignSplits(min(limit, addCapped(a.holdsAt, a.Drift))); err != nil {
 			return false, err
 		}
 	}
 	before := a.held
-	a.held = own > a.limit
+	a.held = a.own > a.limit
 	if a.held && !before {
-		a.send(own, false) // others may be waiting for it
+		a.send(false) // others may be waiting for it
 	}
 	a.wasHeld = a.wasHeld || a.held
 	return a.held, nil
