@@ -93,7 +93,7 @@ func TestRegroupingSortsOnDisk(t *testing.T) {
 func TestRegroupingKeepsTheEntriesOfCheckedInSnapshots(t *testing.T) {
 	t.Parallel()
 	found := 0
-	for _, root := range []string{"testdata", "../runner/embedded/testdata", "../internal/tests"} {
+	for _, root := range []string{"testdata", "../runner/embedded/testdata", "../internal/operator", "../internal/tests"} {
 		check(t, filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
 			if err == nil && strings.Contains(name, "testdata") && filepath.Base(name) == "_metadata" {
 				found++
