@@ -142,7 +142,6 @@ func TestAlignmentCountsTheEmittedWatermark(t *testing.T) {
 		wait         frontier.Wait
 	}{
 		"switch before its first report": {switches: true},
-		"switch after it was idle":       {switches: true, waits: true, wait: frontier.ForSwitch},
 		"switch after an old file":       {switches: true, reads: true, waits: true, wait: frontier.ForSwitch},
 		"wait for input":                 {reads: true, waits: true, wait: frontier.ForInput},
 		"AwaitDiscovery":                 {awaitDiscovery: true, reads: true, waits: true},
@@ -171,6 +170,26 @@ func TestAlignmentCountsTheEmittedWatermark(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Subtask 1 gets no file, so it is idle at the switch. Its quiet partition must not pause the group.
+func TestAlignmentIgnoresAnIdleSubtaskUntilItHasRead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const reached = 5000
+		p := newAlignedPair(t, false)
+		p.assignNothing(0, frontier.NotWaiting)
+		p.assignNothing(1, frontier.ForSwitch)
+		p.assign("mixed", 0, smallFile(reached))
+		p.switchSource()
+		p.assign("mixed", 1, quietPartition)
+		p.assignNothing(0, frontier.NotWaiting)
+
+		p.assign("other", 0, datagen.Split{To: pairRecords, Step: 1})
+		if got := len(p.other.Values()); got != pairRecords {
+			t.Errorf("the other source has read %d records, want all %d", got, pairRecords)
+		}
+	})
 }
 
 // A subtask whose own records are behind the group keeps reading, even if it has passed on a watermark that is ahead.

@@ -30,6 +30,8 @@ type aligner struct {
 	// report. Both are valid if known is true.
 	reportedWatermark, reportedAt int64
 	known                         bool
+	// reportedIdle is true if the last report said that the subtask is idle.
+	reportedIdle bool
 	// held is true while the source is not read. wasHeld is true if it was held at any time since
 	// the last watermark.
 	held, wasHeld bool
@@ -53,6 +55,11 @@ func (a *aligner) report(now, own, emitted int64, idle bool) {
 	if a.member == nil || !idle && a.holdsAt == connector.NoTimestamp {
 		return
 	}
+	// An idle subtask counts again only when its own splits have a watermark. If it got no file of a hybrid source and
+	// then gets an empty partition, for example, the job keeps reading, and released programs may rely on that.
+	if a.reportedIdle && own == connector.NoTimestamp {
+		return
+	}
 	if a.known && now-a.reportedAt < a.Interval && a.holdsAt < addCapped(a.reportedWatermark, a.Drift) {
 		return
 	}
@@ -62,6 +69,7 @@ func (a *aligner) report(now, own, emitted int64, idle bool) {
 
 func (a *aligner) send(idle bool) {
 	a.reportedWatermark = a.holdsAt
+	a.reportedIdle = idle
 	a.member.Report(a.holdsAt, idle)
 }
 
