@@ -73,10 +73,10 @@ type alignedPair struct {
 const pairRecords, pairDrift = 50_000, 1000
 
 // newAlignedPair returns a job whose source "other" is idle.
-func newAlignedPair(t *testing.T, awaitDiscovery bool) *alignedPair {
+func newAlignedPair(t *testing.T, awaitDiscovery bool, interval time.Duration) *alignedPair {
 	t.Helper()
 	p := &alignedPair{t: t, mixed: collect.New[int](), other: collect.New[int]()}
-	aligned := clocked(millis).Align("both", pairDrift*time.Millisecond)
+	aligned := clocked(millis).Align("both", pairDrift*time.Millisecond).AlignInterval(interval)
 	strategy := aligned
 	if awaitDiscovery {
 		strategy = aligned.AwaitDiscovery()
@@ -148,7 +148,7 @@ func TestAlignmentCountsTheEmittedWatermark(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newAlignedPair(t, test.awaitDiscovery)
+				p := newAlignedPair(t, test.awaitDiscovery, time.Second)
 				p.assignNothing(0, frontier.NotWaiting)
 				if test.reads {
 					p.assign("mixed", 1, smallFile(old))
@@ -172,24 +172,37 @@ func TestAlignmentCountsTheEmittedWatermark(t *testing.T) {
 	}
 }
 
-// Subtask 1 gets no file, so it is idle at the switch. Its quiet partition must not pause the group.
+// Subtask 1 is idle before it has read anything, and then gets a quiet partition. That must not pause the group.
 func TestAlignmentIgnoresAnIdleSubtaskUntilItHasRead(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const reached = 5000
-		p := newAlignedPair(t, false)
-		p.assignNothing(0, frontier.NotWaiting)
-		p.assignNothing(1, frontier.ForSwitch)
-		p.assign("mixed", 0, smallFile(reached))
-		p.switchSource()
-		p.assign("mixed", 1, quietPartition)
-		p.assignNothing(0, frontier.NotWaiting)
+	const reached, interval = 5000, time.Minute
+	for name, idleBeforeSwitch := range map[string]bool{"idle before the switch": true, "idle after it": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newAlignedPair(t, false, interval)
+				p.assignNothing(0, frontier.NotWaiting)
+				if idleBeforeSwitch {
+					p.assignNothing(1, frontier.ForSwitch)
+				}
+				p.assign("mixed", 0, smallFile(reached))
+				p.switchSource()
+				if !idleBeforeSwitch {
+					// The subtask has just reported the end of the file, and the interval has not passed.
+					p.assignNothing(1, frontier.NotWaiting)
+				}
+				p.assign("mixed", 1, quietPartition)
+				p.assignNothing(0, frontier.NotWaiting)
 
-		p.assign("other", 0, datagen.Split{To: pairRecords, Step: 1})
-		if got := len(p.other.Values()); got != pairRecords {
-			t.Errorf("the other source has read %d records, want all %d", got, pairRecords)
-		}
-	})
+				p.assign("other", 0, datagen.Split{To: pairRecords, Step: 1})
+				// Subtask 0 holds back the group until its next report.
+				time.Sleep(interval) //nolint:forbidigo // the virtual clock moves
+				pass(t, p.Stepped)
+				if got := len(p.other.Values()); got != pairRecords {
+					t.Errorf("the other source has read %d records, want all %d", got, pairRecords)
+				}
+			})
+		})
+	}
 }
 
 // A subtask whose own records are behind the group keeps reading, even if it has passed on a watermark that is ahead.
@@ -197,7 +210,7 @@ func TestAlignmentDoesNotPauseOldRecordsBehindTheEmittedWatermark(t *testing.T) 
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const slowest, reached = 3000, 20_000
-		p := newAlignedPair(t, true)
+		p := newAlignedPair(t, true, time.Second)
 		p.assignNothing(1, frontier.NotWaiting)
 		p.assign("mixed", 0, smallFile(reached))
 		p.assign("other", 0, datagen.Split{From: slowest, Next: slowest, To: slowest + 1, Step: 1})

@@ -26,12 +26,12 @@ type aligner struct {
 	// higher. After the switch of a hybrid source, for example, a subtask emits the end of the previous source even if
 	// it has read none of it. Consumers then wait for the other sources to get that far, so those must not be paused.
 	holdsAt int64
-	// reportedWatermark is the last reported watermark, and reportedAt is the time of that
-	// report. Both are valid if known is true.
-	reportedWatermark, reportedAt int64
-	known                         bool
-	// reportedIdle is true if the last report said that the subtask is idle.
-	reportedIdle bool
+	// reportedWatermark and reportedIdle are the last report to the group.
+	reportedWatermark int64
+	reportedIdle      bool
+	// reportedAt is the start of the current interval between reports. It is valid if known is true.
+	reportedAt int64
+	known      bool
 	// held is true while the source is not read. wasHeld is true if it was held at any time since
 	// the last watermark.
 	held, wasHeld bool
@@ -39,7 +39,7 @@ type aligner struct {
 
 func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
 	a.Alignment = to
-	a.own, a.holdsAt = watermark.None, watermark.None
+	a.own, a.holdsAt, a.reportedWatermark = watermark.None, watermark.None, watermark.None
 	if to.Group != "" && c.Alignment != nil {
 		a.member = c.Alignment.Join(to.Group, to.Drift, c.Wake)
 		a.limit, a.dueSplits = a.member.Limit(), true
@@ -52,12 +52,11 @@ func (a *aligner) report(now, own, emitted int64, idle bool) {
 	a.wasHeld, a.dueSplits = a.held, true
 	a.own = own
 	a.holdsAt = max(own, emitted)
-	if a.member == nil || !idle && a.holdsAt == connector.NoTimestamp {
+	if a.member == nil {
 		return
 	}
-	// An idle subtask counts again only when its own splits have a watermark. If it got no file of a hybrid source and
-	// then gets an empty partition, for example, the job keeps reading, and released programs may rely on that.
-	if a.reportedIdle && own == connector.NoTimestamp {
+	if !idle && own == watermark.None {
+		a.raise()
 		return
 	}
 	if a.known && now-a.reportedAt < a.Interval && a.holdsAt < addCapped(a.reportedWatermark, a.Drift) {
@@ -65,6 +64,16 @@ func (a *aligner) report(now, own, emitted int64, idle bool) {
 	}
 	a.reportedAt, a.known = now, true
 	a.send(idle)
+}
+
+// raise reports for an active subtask whose own splits have no watermark. Such a subtask may let the group read
+// further, but never pauses it anew, because released programs may rely on that. If it gets no file of a hybrid source,
+// is idle and then gets an empty partition, for example, the job keeps reading. So the subtask stays idle in the group,
+// and this report starts no interval, which would delay the report that it is idle.
+func (a *aligner) raise() {
+	if !a.reportedIdle && a.holdsAt > a.reportedWatermark {
+		a.send(false)
+	}
 }
 
 func (a *aligner) send(idle bool) {
