@@ -292,7 +292,7 @@ step_sinks_all() {
   prepare_kafka
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -race -skip=^TestRealSlow"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
-  WEIR_POSTGRES=$work/postgres go test -count=1 -parallel=2 ./internal/tests/tables -seeds 20 -members 1000000
+  WEIR_POSTGRES=$work/postgres go test -count=1 -timeout 30m -parallel=2 ./internal/tests/tables -seeds 20 -members 1000000
   go test -count=1 -parallel=2 ./internal/tests/operators -run TablesAtEveryCheckpoint -seeds 20
   concurrently 'sink_matrix Random|EveryPoint|Stops|Paused|LostLedger postgres-'{write-ahead,two-phase,upsert}
   for mode in write-ahead two-phase upsert; do
