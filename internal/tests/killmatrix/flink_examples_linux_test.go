@@ -5,6 +5,9 @@ package killmatrix
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	natsjs "github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/testutil/natstest"
@@ -31,7 +35,7 @@ type exampleRun struct {
 }
 
 // examples has a function for each example. The function runs the example and returns its output as
-// lines. The quickstart checks itself, with --flink.
+// lines.
 var examples = map[string]func(exampleRun) []string{
 	"archive":          exampleRun.archive,
 	"bootstrap":        exampleRun.bootstrap,
@@ -49,6 +53,23 @@ var examples = map[string]func(exampleRun) []string{
 	"ownsink":          exampleRun.ownSink,
 	"ownsource":        printing("--input", "."),
 	"sessions":         printing("--input", "clicks.jsonl"),
+	"webhooks":         exampleRun.webhooks,
+}
+
+// This test needs no cluster, so the default tier finds an example that TestFlinkExamples lacks.
+func TestEveryExampleHasARun(t *testing.T) {
+	// The quickstart checks itself, with --flink. The live reads of the other two need a job in one process.
+	exempt := []string{"quickstart", "ingest", "revenue"}
+	programs, err := filepath.Glob("../../../examples/*/main.go")
+	if err != nil || len(programs) < len(examples) {
+		t.Fatalf("found the programs %v: %v", programs, err)
+	}
+	for _, program := range programs {
+		name := filepath.Base(filepath.Dir(program))
+		if examples[name] == nil && !slices.Contains(exempt, name) {
+			t.Errorf("add the example %s to the variable examples", name)
+		}
+	}
 }
 
 // Every example gives the same output on Flink as in the embedded runner.
@@ -58,21 +79,11 @@ func TestFlinkExamples(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-ldflags=-w", "-o", bin+"/", "../../../examples/...").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	programs, err := os.ReadDir(bin)
-	if err != nil {
-		t.Fatal(err)
-	}
 	f := startFlink(t)
-	for _, p := range programs {
-		if slices.Contains([]string{"ingest", "quickstart", "revenue"}, p.Name()) { // Live reads need a job in one process.
-			continue
-		}
-		t.Run(p.Name(), func(t *testing.T) {
-			run, ok := examples[p.Name()]
-			if !ok {
-				t.Fatal("add the example to the variable examples")
-			}
-			program := filepath.Join(bin, p.Name())
+	for _, name := range slices.Sorted(maps.Keys(examples)) {
+		t.Run(name, func(t *testing.T) {
+			run := examples[name]
+			program := filepath.Join(bin, name)
 			want := slices.Sorted(slices.Values(run(exampleRun{t, program, t.TempDir(), nil})))
 			got := slices.Sorted(slices.Values(run(exampleRun{t, program, t.TempDir(), f})))
 			if len(want) == 0 || !slices.Equal(got, want) {
@@ -200,6 +211,36 @@ func (r exampleRun) kafkaExactlyOnce() (lines []string) {
 		}
 		return len(lines) >= len(input)
 	}, "--bootstrap-servers", address, "--input-topic", names.in, "--output-topic", names.numbered)
+	return lines
+}
+
+// webhooks posts an event of each of three customers. The server of one customer refuses it.
+func (r exampleRun) webhooks() (lines []string) {
+	servers := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if request.URL.Path == "/hooks/bob" {
+			w.WriteHeader(http.StatusGone)
+		}
+	}))
+	defer servers.Close()
+	// The example's topics have fixed names, so each run needs a broker of its own.
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, "events", "delivered", "dead-letters"))
+	r.must(err)
+	r.Cleanup(broker.Close)
+	address := broker.ListenAddrs()[0]
+	client := connect(r.T, address,
+		kgo.ConsumeTopics("delivered", "dead-letters"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	customers := []string{"ann", "bob", "cy"}
+	for id, customer := range customers {
+		event := &kgo.Record{Topic: "events", Key: []byte(customer), Value: fmt.Appendf(nil, `{"id":"%d"}`, id)}
+		r.must(client.ProduceSync(r.Context(), event).FirstErr())
+	}
+	r.run(func() bool {
+		// Without a context, the call returns the buffered records at once.
+		for _, record := range client.PollFetches(nil).Records() { //nolint:staticcheck // see above
+			lines = append(lines, fmt.Sprintf("%s %s %s", record.Topic, record.Key, record.Value))
+		}
+		return len(lines) >= len(customers)
+	}, "--url", servers.URL, "--parallelism", "2", "-Dkafka.bootstrap.servers="+address)
 	return lines
 }
 
