@@ -26,6 +26,7 @@
 #                     DIR/PROCESS/namespace. The cluster listens on a private bridge, except
 #                     for the REST API. Needs root and iproute2. Partitions need this option
 #   slots=N           N slots in each TaskManager
+#   retained=N        with ha, Flink keeps its N newest checkpoints (default: 1)
 #   application=JAR   an application cluster that runs JAR
 #   argument=WORD     a program argument of that JAR; may be given several times
 #
@@ -120,6 +121,7 @@ high-availability.zookeeper.quorum: $address:$((port + 3))
 high-availability.zookeeper.client.session-timeout: 10 s
 high-availability.zookeeper.client.retry-wait: 500 ms
 high-availability.zookeeper.client.max-retry-attempts: 20
+execution.checkpointing.num-retained: $retained
 CONF
   [ -z "$adaptive" ] || cat <<CONF
 jobmanager.scheduler: adaptive
@@ -224,7 +226,7 @@ await() { # DIR PORT
 
 start() { # DIR [PORT] [OPTION...]
   local port=${2:-18081} address=127.0.0.1 ha='' adaptive='' namespaces='' application='' option process
-  local processes=(jobmanager-1 taskmanager-1 taskmanager-2) arguments=()
+  local processes=(jobmanager-1 taskmanager-1 taskmanager-2) arguments=() retained=1
   check_port "$port"
   [ "$port" -le 65532 ] || usage "four ports from $port on: the last port is 65535"
   for option in "${@:3}"; do
@@ -234,6 +236,7 @@ start() { # DIR [PORT] [OPTION...]
       namespaces) namespaces=1 ;;
       argument=*) arguments+=("${option#*=}") ;;
       slots=[1-9] | slots=[1-9][0-9]) slots=${option#*=} ;;
+      retained=[1-9] | retained=[1-9][0-9] | retained=[1-9][0-9][0-9]) retained=${option#*=} ;;
       application=*)
         [ -f "${option#*=}" ] || fail "there is no file ${option#*=}"
         application=$(full "$(dirname "${option#*=}")")/$(basename "${option#*=}")
