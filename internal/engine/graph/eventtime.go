@@ -30,14 +30,7 @@ func (n *Node) Sources() []*Node { return n.sources(nil) }
 
 // sources does not follow the second input of a node for which firstOnly returns true. firstOnly may be nil.
 func (n *Node) sources(firstOnly func(*Node) bool) []*Node {
-	return slices.DeleteFunc(n.upstream(firstOnly), func(n *Node) bool { return n.Role != Source })
-}
-
-// Upstream returns the node itself and all nodes upstream of it, each once.
-func (n *Node) Upstream() []*Node { return n.upstream(nil) }
-
-func (n *Node) upstream(firstOnly func(*Node) bool) []*Node {
-	var nodes []*Node
+	var sources []*Node
 	seen := map[*Node]bool{}
 	var visit func(*Node)
 	visit = func(n *Node) {
@@ -45,7 +38,9 @@ func (n *Node) upstream(firstOnly func(*Node) bool) []*Node {
 			return
 		}
 		seen[n] = true
-		nodes = append(nodes, n)
+		if n.Role == Source {
+			sources = append(sources, n)
+		}
 		for _, e := range n.Inputs {
 			if !e.Second || firstOnly == nil || !firstOnly(n) {
 				visit(e.From)
@@ -53,7 +48,7 @@ func (n *Node) upstream(firstOnly func(*Node) bool) []*Node {
 		}
 	}
 	visit(n)
-	return nodes
+	return sources
 }
 
 // eventTimeWarnings names each source that keeps windows or event timers from ever firing.

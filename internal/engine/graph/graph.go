@@ -100,8 +100,6 @@ type Node struct {
 	AssignsTimestamps bool
 	// OutOfOrderness is the bound of the node's watermark strategy, or 0.
 	OutOfOrderness time.Duration
-	// IdleTimeout is the argument of the strategy's Idle in milliseconds, or 0.
-	IdleTimeout int64
 	// StrategyID is splittime.Saved.Strategy for the node's watermark strategy, or "".
 	StrategyID string
 	// MaxAhead is that option of the strategy in milliseconds, or nil.
@@ -111,8 +109,6 @@ type Node struct {
 	AlignDrift time.Duration
 	// JoinsInEventTime is true if the operator keeps the records of two inputs until its watermark has passed them.
 	JoinsInEventTime bool
-	// SetsTimers is true for a keyed function with timers, in event time or in processing time.
-	SetsTimers bool
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.

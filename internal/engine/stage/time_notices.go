@@ -43,13 +43,6 @@ func (c *Context) Notify(event inputtime.Event, millis int64) {
 	}
 }
 
-// SetAsleep issues inputtime.Slept or inputtime.Woke for a TimeAssigner that stays active, if that is a change.
-func (c *Context) SetAsleep(asleep bool) {
-	if c.task != nil {
-		c.task.setAsleep(asleep)
-	}
-}
-
 // ExplainLate is inputtime.Combiner.Explain for the inputs of the stage.
 func (c *Context) ExplainLate(at int64) (cause inputtime.Cause, origin string) {
 	if c.task == nil {

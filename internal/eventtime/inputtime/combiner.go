@@ -249,9 +249,6 @@ func (c *Combiner) movedWithout(leader, ch *channel) bool {
 // isAboutToCatchUp reports whether the sources of a channel have already caught up on another channel, so that their
 // watermark is on its way. The subtasks of an operator behind a shuffle thus count together.
 func (c *Combiner) isAboutToCatchUp(ch *channel) bool {
-	if c.hasQuietAssigner(ch) {
-		return false
-	}
 	for i := range c.channels {
 		other := &c.channels[i]
 		if other.state == counted && c.sharesProgress(other, ch) && !c.hasOtherSource(ch, other) && related(ch, other) {

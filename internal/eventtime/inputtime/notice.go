@@ -16,8 +16,7 @@ type Notice struct {
 type Event uint8
 
 const (
-	// Slept means that the subtask is idle or has ended. An assigner also sends it if it stays active, but no longer
-	// expects a record after a pause.
+	// Slept means that the subtask is idle or has ended.
 	Slept Event = iota
 	// Woke ends Slept. Millis is the watermark of the subtask.
 	Woke
@@ -142,16 +141,10 @@ func (ch *channel) carries(origin, subtask int) bool {
 // awake returns the number of subtasks of a route's origin that feed the channel and are not asleep. A derived origin
 // has none, because it has no progress of its own.
 func (c *Combiner) awake(ch *channel, r *Route) int {
-	if r.Derived {
-		return 0
-	}
-	return c.notAsleep(ch, r)
-}
-
-// notAsleep is like awake, but also counts the subtasks of a derived origin.
-func (c *Combiner) notAsleep(ch *channel, r *Route) int {
 	o := c.origin(r.ID)
 	switch {
+	case r.Derived:
+		return 0
 	case r.Shuffled:
 		return o.Parallelism - o.asleep
 	case o.isAwake(ch.producer):
@@ -168,17 +161,6 @@ func (c *Combiner) isPaused(ch *channel) bool {
 		}
 	}
 	return true
-}
-
-// hasQuietAssigner reports whether the progress of a channel's sources ends at assigners that sleep. A channel that
-// owes a notice may be about to report that they have woken up.
-func (c *Combiner) hasQuietAssigner(ch *channel) bool {
-	for i := range ch.edge.routes {
-		if r := &ch.edge.routes[i]; !r.Replaced && c.notAsleep(ch, r) > 0 {
-			return false
-		}
-	}
-	return ch.owed == 0 && !c.isPaused(ch)
 }
 
 // hasRecords reports whether an origin of the channel's watermarks has had records in this scheduled run.

@@ -17,8 +17,6 @@ type Assigner struct {
 	Records *erased.Type
 	// Strategy is a strategy for the records; see watermark.Strategy.
 	Strategy watermark.Strategy[erased.Opaque]
-	// waitAfterPause is the timeout of the operator's recordWait.
-	waitAfterPause int64
 }
 
 // Describe makes n, which has its inputs, the node of the assigner. It returns what is wrong with the strategy.
@@ -26,7 +24,6 @@ func (a *Assigner) Describe(n *graph.Node) error {
 	n.Stateful, n.Body = true, a
 	unbounded := slices.ContainsFunc(n.Sources(), func(s *graph.Node) bool { return !s.Body.(stage.SourceFactory).Bounded() })
 	describeStrategy(n, a.Strategy, !unbounded)
-	a.waitAfterPause = waitAfterPause(n, a.Strategy.IdleTimeout() > 0 || a.Strategy.WallClockLag() > 0)
 	// A subtask that reads one producer receives the records in that producer's order.
 	if n.Parallelism == 0 && len(n.Inputs) == 1 && n.Inputs[0].Partition == graph.Forward {
 		n.Parallelism = n.Inputs[0].From.Parallelism
@@ -46,7 +43,6 @@ func (a *Assigner) Describe(n *graph.Node) error {
 func (a *Assigner) NewOperator() stage.Operator {
 	o := &assignerOp{Base: operator.Base{Main: stage.NewEmitter(a.Records)}, strategy: a.Strategy}
 	o.stamper = stamper{op: &o.Base, strategy: a.Strategy}
-	o.wait.timeout = a.waitAfterPause
 	o.rows.Layout = &stage.Layout{Records: a.Records}
 	o.In[0].Receive = o.receive
 	return o
@@ -74,7 +70,6 @@ type assignerOp struct {
 	inputIdle      bool
 	// overtaken is true if the input has moved on while the subtask was idle by its own timeout.
 	overtaken bool
-	wait      recordWait
 	run       scheduledRecords
 	causes    lateCauses
 	lag       assignerLag
@@ -125,7 +120,6 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 		o.checkFirstBatch(times)
 	}
 	o.overtaken = false
-	o.wait.pending = false
 	o.lag.observe(in.Times)
 	records := o.rows.Layout.Records
 	for from := 0; from < vals.Len; {
@@ -169,7 +163,6 @@ func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 			return 0, err
 		}
 	}
-	o.Context.SetAsleep(false) // See stopWaiting.
 	o.run.observe(o.Context)
 	o.causes.observe(o.Context, o.splits, now)
 	n = step.Taken
@@ -187,13 +180,8 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	}
 	c := o.Context
 	o.followInput(input, inputIdle)
-	now := o.quietClock()
-	o.wait.tick(now, inputIdle, reading)
-	if o.wait.expired() {
-		o.stopWaiting(input)
-	}
 	o.EnterUserCode() // the watermark generator
-	o.splits.Tick(now, reading)
+	o.splits.Tick(o.quietClock(), reading)
 	o.splits.FollowWallClock(c.Now())
 	o.splits.Advance()
 	o.LeaveUserCode()

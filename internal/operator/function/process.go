@@ -88,9 +88,7 @@ func Process(c *declare.Call, out *erased.Type, given bool, construct func(*stat
 		}
 	}
 	c.Keyed(out, func() operator.Stateful { return &keyedOp{f: function{spec: s}} })
-	domains := c.Factory.Registry().TimerDomains()
-	c.SetsTimers = len(domains) > 0
-	if slices.Contains(domains, entry.EventTime) {
+	if slices.Contains(c.Factory.Registry().TimerDomains(), entry.EventTime) {
 		c.EventTime = graph.UsesEventTime
 	}
 	return c.Add()

@@ -3,7 +3,6 @@
 package eventtime
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -94,11 +93,8 @@ func TestScheduledRunsKeepTheResultsOfAnOuterJoin(t *testing.T) {
 }
 
 // resumeAfterAPause runs a job whose input has the first minute, and pauses for longer than its Idle timeout of 5 s.
-// The input then gets 30 more minutes, one every 2 s. It returns the number of results after 20 of them, and the number
-// of late records at the end.
-func (f *fixture) resumeAfterAPause(
-	build func(stream.Stream[int64]) stream.Stream[int64], opts ...runner.Option,
-) (meanwhile int, late int64) {
+// The input then gets 30 more minutes, one every 2 s. It returns the number of late records.
+func (f *fixture) resumeAfterAPause(build func(stream.Stream[int64]) stream.Stream[int64], opts ...runner.Option) int64 {
 	dir := f.export(f.TempDir(), span(0, 60)...)
 	h := f.start(2, func(j *stream.Job) stream.Stream[int64] {
 		return build(stream.From(j, "in", watched(dir, file.HoldEventTime()), inOrder.Idle(5*time.Second)))
@@ -107,53 +103,75 @@ func (f *fixture) resumeAfterAPause(
 	for minute := int64(1); minute <= 30; minute++ {
 		f.export(dir, span(minute*60, (minute+1)*60)...)
 		pass(2 * time.Second)
-		if minute == 20 {
-			meanwhile = f.out.Len()
-		}
 	}
-	return meanwhile, h.Status().RecordsLate
+	return h.Status().RecordsLate
 }
 
-// One subtask of the assigner gets no records. The windows close while the records flow, and not only at the next pause.
+// One subtask of the assigner gets no records, and holds event time after the pause. The job warns, and the remedy of
+// the warning lets the windows close while the records flow.
 func TestAssignerWithFewKeysAfterAPause(t *testing.T) {
-	inVirtualTime(t, func(f *fixture) {
-		_, late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
-			newest := stream.Reduce(stream.KeyBy(in, oneKey), "newest", func(a, b int64) int64 { return max(a, b) })
-			return minutes(stream.AssignEventTime(newest, "time", inOrder))
+	for _, idle := range []bool{false, true} {
+		inVirtualTime(t, func(f *fixture) {
+			strategy, results := inOrder, 0
+			if idle {
+				strategy, results = inOrder.Idle(5*time.Second), 30
+			}
+			var log logText
+			late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+				newest := stream.Reduce(stream.KeyBy(in, oneKey), "newest", func(a, b int64) int64 { return max(a, b) })
+				return minutes(stream.AssignEventTime(newest, "time", strategy))
+			}, log.option())
+			f.wantCount(results, late)
+			log.want(t, "if the subtask gets no records, add Idle", !idle)
 		})
-		f.wantCount(30, late)
+	}
+}
+
+// The second key appears 50 s after the pause, and its record takes a second to reach the assigner. All records
+// are in order, so none is late, although the other subtask has moved on meanwhile.
+func TestAssignerAwaitsANewKeyAfterAPause(t *testing.T) {
+	const rare, otherKey = 25 * 60, 4 // The keys 0 and 4 belong to different subtasks.
+	inVirtualTime(t, func(f *fixture) {
+		late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+			byKey := stream.KeyBy(in, func(n int64) int64 {
+				if n == rare {
+					return otherKey
+				}
+				return 0
+			})
+			newest := stream.Reduce(byKey, "newest", func(a, b int64) int64 { return max(a, b) })
+			slow := stream.Map(newest, func(n int64) int64 {
+				if n == rare {
+					<-time.After(time.Second)
+				}
+				return n
+			})
+			return seconds(stream.AssignEventTime(slow, "time", inOrder))
+		})
+		f.wantCount(rare, late)
 	})
 }
 
-// The branch has no record for 50 s after the pause. The windows close meanwhile, and its next record is on time.
-// After that record, the branch holds event time again, as it does before any pause.
+// The branch has no record for 50 s after the pause. It holds event time, so its next record is on time, however far it
+// is dated back.
 func TestAssignerInARareBranchAfterAPause(t *testing.T) {
-	for _, c := range []struct {
-		// before is the record of the branch before the pause, or -1. The branch dates its records back by some seconds.
-		before, datedBack int64
-		meanwhile, atEnd  int
-	}{{-1, 0, 20, 25}, {10, 0, 20, 25}, {10, 120, 18 + 1, 23 + 1}} {
-		t.Run(fmt.Sprint(c.before, " ", c.datedBack), func(t *testing.T) {
-			inVirtualTime(t, func(f *fixture) {
-				meanwhile, late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
-					rare := stream.Filter(in, func(n int64) bool { return n == c.before || n == 25*60+1 })
-					timed := stream.AssignEventTime(about(rare, c.datedBack), "time", inOrder, stream.Parallelism(1))
-					return minutes(stream.Union(in, timed))
-				})
-				if meanwhile != c.meanwhile {
-					t.Errorf("got %d results while the branch was quiet, want %d", meanwhile, c.meanwhile)
-				}
-				f.wantCount(c.atEnd, late)
+	for _, datedBack := range []int64{0, 10 * 60} {
+		inVirtualTime(t, func(f *fixture) {
+			late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+				rare := stream.Filter(in, func(n int64) bool { return n == 25*60+1 })
+				timed := stream.AssignEventTime(about(rare, datedBack), "time", inOrder, stream.Parallelism(1))
+				return minutes(stream.Union(in, timed))
 			})
+			f.wantCount(25-int(datedBack/60), late)
 		})
 	}
 }
 
-// Behind windows, a subtask without records cannot tell whether it will get any, so it holds event time.
+// Behind windows too, a subtask without records holds event time.
 func TestAssignerWithFewKeysBehindWindowsWarns(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		var log logText
-		_, late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+		late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
 			last := windowed(in, window.Tumbling(time.Second), agg.Sum(same))
 			return seconds(stream.AssignEventTime(last, "time", inOrder))
 		}, log.option())
