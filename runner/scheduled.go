@@ -16,6 +16,7 @@ func (j *job) configureScheduledRun(onFlink bool) error {
 		return nil
 	}
 	j.graph.FailsIfInterrupted = config.Get[bool](j.values, config.FailIfInterrupted)
+	j.graph.OvertakesQuietInputs = config.Get[bool](j.values, config.OvertakeQuiet)
 	var errs []error
 	for _, n := range j.graph.Nodes {
 		if source, ok := n.Body.(stage.SourceFactory); !ok || source.Bounded() {

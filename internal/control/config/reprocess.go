@@ -9,6 +9,7 @@ const (
 	DryRunDir         = "execution.dry-run.dir"
 	UntilCaughtUp     = "execution.until-caught-up"
 	FailIfInterrupted = "execution.fail-if-interrupted"
+	OvertakeQuiet     = "execution.overtake-quiet-inputs"
 )
 
 // instant is the kind of a point in time. The value is its text in UTC.

@@ -197,6 +197,10 @@ var options = append([]*Option{
 		Help: "Read what has arrived until this start, commit the output, take a final snapshot and exit with code 0. Open windows stay open, and the same command continues from there. It needs a checkpoint directory."},
 	{Key: FailIfInterrupted, Kind: boolean(), Default: "false", VariableYields: true,
 		Help: "With --until-caught-up, exit with code 1 if the run is stopped or canceled before it has caught up, so that a scheduler repeats it. A stop still takes its final snapshot."},
+	{Key: OvertakeQuiet, Kind: boolean(), Default: "false", VariableYields: true,
+		Help: "With --until-caught-up, let an input with records move event time on without an idle input that has none " +
+			"in this run, even behind KeepFirstTime or AssignEventTime. Each run then publishes its windows, but older " +
+			"results that the idle input gives later are late."},
 
 	{Key: StateBackend, Kind: backend(), Default: Heap,
 		Flag: "state-backend", Arg: "NAME", Old: []string{"state.backend"},

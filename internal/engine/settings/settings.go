@@ -43,6 +43,8 @@ type Settings struct {
 	ScheduledRun bool
 	// FailsIfInterrupted is true if a stop before the job has caught up or finished is an error.
 	FailsIfInterrupted bool
+	// OvertakesQuietInputs is the argument of inputtime.Combiner.OvertakeQuiet. Only a scheduled run sets it.
+	OvertakesQuietInputs bool
 }
 
 // EnsureDefaults sets each field that is zero to its default.

@@ -3,6 +3,8 @@ package stage
 import (
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // This file applies the decisions of the loadTracker about the backlog.
@@ -73,7 +75,17 @@ func (t *Task) hasTimerAt(wall int64) bool {
 func (t *Task) backlogForwarded() {
 	t.ends.backlog.advance(forwarded)
 	if t.ScheduledRun {
+		t.warnOfQuietInput()
 		t.OnCaughtUp()
+	}
+}
+
+// warnOfQuietInput is called at the end of a scheduled run, which succeeds even if it has closed no window.
+func (t *Task) warnOfQuietInput() {
+	if origin := t.combiner.QuietHolder(); origin != "" {
+		health.WarnOnce(t.Contexts[0].Context, "an input without records in this run holds back event time, so results "+
+			"are left to a later run: "+origin+" is idle, but a join or stream.AssignEventTime on its path may still give "+
+			"older results; set execution.overtake-quiet-inputs=true to publish now, which makes such results late")
 	}
 }
 

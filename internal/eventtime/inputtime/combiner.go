@@ -19,6 +19,8 @@ type Combiner struct {
 	output   int64
 	// leading is the watermark of the current leader, or end without one. furthest is the highest of any leader so far.
 	leading, furthest int64
+	// leader is the channel whose watermark is leading, or nil.
+	leader *channel
 	// tied is the number of counted channels whose watermark is leading.
 	tied int
 	idle bool
@@ -26,6 +28,8 @@ type Combiner struct {
 	moves int64
 	// awaitsEdges is the argument of AwaitEdges.
 	awaitsEdges bool
+	// overtakesQuiet is the argument of OvertakeQuiet.
+	overtakesQuiet bool
 }
 
 type channel struct {
@@ -166,7 +170,7 @@ func (c *Combiner) recompute() {
 		}
 	}
 	c.idle = in[idle] > 0 && in[counted]+in[behind] == 0
-	c.leading = end
+	c.leader, c.leading = nil, end
 	switch {
 	case in[ended] == len(c.channels):
 		c.output = end
@@ -194,18 +198,19 @@ func (c *Combiner) stateOf(ch *channel) state {
 // follow moves the output toward the watermark of the leader.
 func (c *Combiner) follow(leader *channel) {
 	to := leader.watermark
-	c.leading = to
+	c.leader, c.leading = leader, to
 	c.furthest = max(c.furthest, to)
 	for i := 0; i < len(c.channels) && to > c.output; i++ {
 		if ch := &c.channels[i]; ch.watermark < to {
-			to = min(to, c.limit(ch, leader))
+			to = min(to, c.limit(ch, leader, c.overtakesQuiet))
 		}
 	}
 	c.output = max(c.output, to)
 }
 
-// limit returns how far a channel that is idle or behind lets the output follow the leader.
-func (c *Combiner) limit(ch, leader *channel) int64 {
+// limit returns how far a channel that is idle or behind lets the output follow the leader. overtakesQuiet is as
+// in OvertakeQuiet.
+func (c *Combiner) limit(ch, leader *channel, overtakesQuiet bool) int64 {
 	switch {
 	case ch.state == behind && c.isAboutToCatchUp(ch):
 		return ch.watermark
@@ -219,8 +224,9 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 	// paused at 12:05 does not move the output.
 	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
 	pausedTogether := related(ch, leader) && c.isPaused(ch) && c.isPaused(leader)
+	movedWithout := leader.movedAt > ch.countedAt || overtakesQuiet && c.isQuiet(ch, leader)
 	switch {
-	case !c.hasMovedOn(leader, ch, delay, pausedTogether):
+	case !hasMovedOn(leader, ch, delay, movedWithout && !pausedTogether):
 		return ch.watermark
 	case pausedTogether: // A branch with few records is far behind, but its next record can have the usual delay.
 		return earlier(leader.watermark, delay)
@@ -230,20 +236,13 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 
 // hasMovedOn reports whether the leader has left a channel with a delay behind, so that waiting would stall it. In the
 // example of limit, that is so if the leader passes 12:00 while the join is idle, or has paused after 12:15: no record
-// of the join can then find a partner that is on time.
-func (c *Combiner) hasMovedOn(leader, ch *channel, delay int64, pausedTogether bool) bool {
+// of the join can then find a partner that is on time. movedAlone is true in the first case.
+func hasMovedOn(leader, ch *channel, delay int64, movedAlone bool) bool {
 	reached := earlier(leader.watermark, delay)
-	if pausedTogether || !c.movedWithout(leader, ch) {
+	if !movedAlone {
 		reached = earlier(reached, delay)
 	}
 	return reached > ch.watermark
-}
-
-// movedWithout reports whether the leader has moved while a channel did not count. The order of arrival cannot show
-// that in a scheduled run: one small file gives a single watermark, which may precede the idle status of a channel that
-// has been quiet for days. There, a leader with records has moved without a channel that has none.
-func (c *Combiner) movedWithout(leader, ch *channel) bool {
-	return leader.movedAt > ch.countedAt || c.hasRecords(leader) && !c.hasRecords(ch)
 }
 
 // isAboutToCatchUp reports whether the sources of a channel have already caught up on another channel, so that their

@@ -1,7 +1,5 @@
 package inputtime
 
-import "slices"
-
 // Notice reports a change in one subtask of an origin.
 type Notice struct {
 	Origin, Subtask int
@@ -161,11 +159,6 @@ func (c *Combiner) isPaused(ch *channel) bool {
 		}
 	}
 	return true
-}
-
-// hasRecords reports whether an origin of the channel's watermarks has had records in this scheduled run.
-func (c *Combiner) hasRecords(ch *channel) bool {
-	return slices.ContainsFunc(ch.edge.routes, func(r Route) bool { return !r.Replaced && c.origin(r.ID).hasRecords })
 }
 
 // sharesProgress reports whether every subtask that can move the watermark of leader also feeds ch.

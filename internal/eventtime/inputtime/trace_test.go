@@ -1,6 +1,7 @@
 package inputtime
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -130,6 +131,10 @@ func (tr *trace) apply(command string, args []string) {
 	case "grace":
 		c.AwaitEdges(args[0] == "begins")
 		tr.printState(nil)
+	case "overtake-quiet":
+		c.OvertakeQuiet(true)
+	case "quiet-holder":
+		tr.say("%s", cmp.Or(c.QuietHolder(), "none"))
 	case "trailing":
 		tr.say("%v", span(c.Trailing(tr.clock(args[0]))))
 	case "mixes-splits":

@@ -14,8 +14,12 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
+var overtakeQuiet = runner.WithOption("execution.overtake-quiet-inputs", "true")
+
+const quietInputWarning = "an input without records in this run holds back event time"
+
 // Each run reads an hour of sales from one file. The returns had one record in the first run, and have been idle since.
-// An idle input stalls no other, so each later run publishes its hour.
+// With the option, each later run publishes its hour.
 func TestScheduledRunsBesideAQuietJoin(t *testing.T) {
 	for name, delayed := range map[string]func(stream.Stream[int64]) stream.Stream[int64]{
 		"KeepFirstTime": func(returns stream.Stream[int64]) stream.Stream[int64] {
@@ -32,20 +36,34 @@ func TestScheduledRunsBesideAQuietJoin(t *testing.T) {
 					quiet := delayed(stream.From(j, "returns", watched(returns), inOrder))
 					return minutes(stream.Union(stream.From(j, "sales", watched(sales), inOrder), quiet))
 				}
+				var log logText
 				for hour, published := range []int{0, 119, 179, 239, 299} {
 					f.export(sales, span(int64(hour)*3600, int64(hour+1)*3600)...)
-					f.wantCount(published, f.scheduledRun(2, build))
+					f.wantCount(published, f.scheduledRun(2, build, overtakeQuiet, log.option()))
 				}
+				log.want(t, quietInputWarning, false)
 			})
 		})
 	}
 }
 
-// The sales overtake the join while its sources are idle, so the result for a refund of a later run is late.
-// HoldEventTime on the join's sources keeps it on time.
-func TestScheduledRunsOvertakeAQuietJoinUnlessItHolds(t *testing.T) {
-	for wantLate, opts := range [][]file.Option{{file.HoldEventTime()}, nil} {
+// A refund of the third run gives a result for a return of the first. By default the join holds event time for it, and
+// the second run warns. With the option, the result is late unless the join's sources have HoldEventTime.
+func TestScheduledRunsOvertakeAQuietJoinOnlyOnRequest(t *testing.T) {
+	for _, c := range []struct {
+		overtakes, holds, warns bool
+		late                    int64
+	}{{warns: true}, {overtakes: true, late: 1}, {holds: true}, {overtakes: true, holds: true}} {
 		inVirtualTime(t, func(f *fixture) {
+			var opts []file.Option
+			if c.holds {
+				opts = append(opts, file.HoldEventTime())
+			}
+			var log logText
+			run := []runner.Option{log.option()}
+			if c.overtakes {
+				run = append(run, overtakeQuiet)
+			}
 			sales, returns, refunds := f.TempDir(), f.export(f.TempDir(), 3599), f.export(f.TempDir(), 3598)
 			build := func(j *stream.Job) stream.Stream[int64] {
 				a := stream.KeyBy(stream.From(j, "returns", watched(returns, opts...), inOrder), oneKey)
@@ -60,10 +78,11 @@ func TestScheduledRunsOvertakeAQuietJoinUnlessItHolds(t *testing.T) {
 				if hour == 2 {
 					f.export(refunds, 3*3600-1)
 				}
-				late += f.scheduledRun(2, build)
+				late += f.scheduledRun(2, build, run...)
+				log.want(t, quietInputWarning, c.warns && hour > 0)
 			}
-			if late != int64(wantLate) {
-				f.Errorf("%d records are late, want %d", late, wantLate)
+			if late != c.late {
+				f.Errorf("%+v: %d records are late", c, late)
 			}
 		})
 	}
@@ -86,7 +105,7 @@ func TestScheduledRunsKeepTheResultsOfAnOuterJoin(t *testing.T) {
 			f.export(a, span(hour*3600, (hour+1)*3600)...)
 			f.export(b, (hour+1)*3600+100)
 			late += f.scheduledRun(1, build)
-			late += f.scheduledRun(1, build)
+			late += f.scheduledRun(1, build, overtakeQuiet)
 		}
 		f.wantCount(3*60-16, late)
 	})
