@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/codec"
@@ -254,11 +255,11 @@ func TestVerifyReportsProgress(t *testing.T) {
 // counting counts the bytes that are read of data files.
 type counting struct {
 	storage.Blobs
-	read int64
+	read atomic.Int64
 }
 
 func (c *counting) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
-	c.read += n
+	c.read.Add(n)
 	return c.Blobs.GetRange(ctx, name, off, n)
 }
 
@@ -275,8 +276,8 @@ func TestOneKeyReadsItsGroupOnly(t *testing.T) {
 		}
 		n++
 	}
-	if all := s.meta.Files[0].Size; n != 1 || blobs.read > all/4 {
-		t.Errorf("%d entries; %d bytes of %d were read", n, blobs.read, all)
+	if all := s.meta.Files[0].Size; n != 1 || blobs.read.Load() > all/4 {
+		t.Errorf("%d entries; %d bytes of %d were read", n, blobs.read.Load(), all)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,7 +27,7 @@ func TestPublishDoesNotWaitForTheLedger(t *testing.T) {
 		Barrier: &stage.Barrier{ID: 1, Kind: snapshot.Checkpoint}, target: target{blobs: j.blobs, dir: "job/chk-1"},
 		acks: map[stage.TaskID]Ack{source: j.part(source, 1)},
 	}
-	blobs.gets = func() { d.publish(Publish{ID: 1}) } // never returns if it waits for the lock
+	blobs.gets.Store(new(func() { d.publish(Publish{ID: 1}) })) // never returns if it waits for the lock
 	if err := j.attempt.StillNewest(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -47,16 +48,15 @@ func TestCheckpointWithoutItsPackIsNotPublished(t *testing.T) {
 	}
 }
 
-// onGet runs a callback before the next read.
+// onGet runs a callback before the next read. Of reads that overlap, as those of the ledger do, only one runs it.
 type onGet struct {
 	storage.Blobs
-	gets func()
+	gets atomic.Pointer[func()]
 }
 
 func (o *onGet) Get(ctx context.Context, name string) ([]byte, error) {
-	if do := o.gets; do != nil {
-		o.gets = nil
-		do()
+	if do := o.gets.Swap(nil); do != nil {
+		(*do)()
 	}
 	return o.Blobs.Get(ctx, name)
 }

@@ -188,7 +188,8 @@ type onList struct {
 
 func (o *onList) List(ctx context.Context, prefix string, fn func(string, int64) error) error {
 	err := o.Blobs.List(ctx, prefix, fn)
-	if do := o.lists; do != nil && strings.HasSuffix(prefix, "ledger/") {
+	if strings.HasSuffix(prefix, "ledger/") && o.lists != nil {
+		do := o.lists
 		o.lists = nil
 		defer do()
 	}

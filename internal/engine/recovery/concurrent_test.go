@@ -16,7 +16,8 @@ type pausing struct {
 }
 
 func (p pausing) List(ctx context.Context, prefix string, fn func(name string, size int64) error) error {
-	if f := *p.before; prefix == p.dir && f != nil {
+	if prefix == p.dir && *p.before != nil {
+		f := *p.before
 		*p.before = nil
 		f()
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -301,11 +302,15 @@ type deleting struct {
 	storage.Blobs
 	t    *testing.T
 	on   func(call, name string) bool
-	next int64
 	more bool
+
+	mu   sync.Mutex // Directories are scanned concurrently.
+	next int64
 }
 
 func (d *deleting) met(call, name string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	dir := snapshot.CheckpointDir("job", d.next)
 	if !strings.HasPrefix(name, dir+"/") || !d.on(call, name) || d.next > 2 && !d.more {
 		return

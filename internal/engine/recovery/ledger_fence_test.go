@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -15,17 +16,14 @@ import (
 type interrupted struct {
 	storage.Blobs
 	name   string
-	pass   int
+	pass   int64
 	before func()
+	reads  atomic.Int64
 }
 
 func (b *interrupted) Get(ctx context.Context, name string) ([]byte, error) {
-	if before := b.before; name == b.name && before != nil {
-		b.pass--
-		if b.pass < 0 {
-			b.before = nil
-			before()
-		}
+	if name == b.name && b.reads.Add(1) == b.pass+1 {
+		b.before()
 	}
 	return b.Blobs.Get(ctx, name)
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -48,15 +49,14 @@ func lines(dir, name string) []string {
 // deleted the checkpoint.
 type vanishing struct {
 	storage.Blobs
-	failed bool
+	failed atomic.Bool
 }
 
 func (*vanishing) Schemes() []string                                       { return []string{"test"} }
 func (v *vanishing) Open(context.Context, *url.URL) (storage.Blobs, error) { return v, nil }
 
 func (v *vanishing) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
-	if !v.failed {
-		v.failed = true
+	if !v.failed.Swap(true) {
 		return nil, storage.ErrNotFound
 	}
 	return v.Blobs.GetRange(ctx, name, off, n)
