@@ -64,6 +64,7 @@ func (t *Task) prepareLoad() {
 		t.upstreamClosed = true
 		t.showWaiting(true)
 	}
+	t.holdTimers()
 }
 
 // showWaiting publishes whether the task pauses its first input.
@@ -88,14 +89,21 @@ func (t *Task) receiveEnd(input int, kind Kind) {
 	if wasPaused && !t.ends.paused {
 		t.showWaiting(false)
 		t.pauseSources(false)
+		t.releaseTimers()
 	}
 }
 
-// checkLoadOrder warns if a batch of the second input's load or backlog follows a batch of the first input.
+// checkLoadOrder warns if a batch of the second input's load or backlog follows a batch of the first input, or a
+// processing-time timer.
 func (t *Task) checkLoadOrder(input int) {
 	var remedy string
 	switch t.ends.receiveBatch(input) {
 	case inOrder:
+		return
+	case timersNotHeld:
+		health.WarnOnce(t.Contexts[0].Context, "processing-time timers have fired, or waits for a value have ended, while "+
+			"the second stream still had a backlog after a restart, so results may miss values that were written in time; "+
+			"pass stream.LoadFirstAtEachStart() to hold them until that backlog is read")
 		return
 	case backlogNotAwaited:
 		remedy = "pass stream.LoadFirstAtEachStart() to read that backlog first after a restart too"

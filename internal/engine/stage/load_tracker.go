@@ -81,6 +81,8 @@ type loadTracker struct {
 	// watchesOrder is true while the first operator depends on a second input that has a backlog. overtaken is true if
 	// a batch of the first input has arrived meanwhile.
 	watchesOrder, overtaken bool
+	// timersFired is true if a restored operator has fired processing-time timers meanwhile.
+	timersFired bool
 }
 
 func newLoadTracker(c loadConfig) *loadTracker {
@@ -127,7 +129,8 @@ func (l *loadTracker) secondHasDelivered(e *trackedEnd) bool {
 	return true
 }
 
-// disorder is the reason why a batch of the second input's load or backlog has followed a batch of the first input.
+// disorder is the reason why a batch of the second input's load or backlog has followed a batch of the first input, or
+// a timer.
 type disorder int
 
 const (
@@ -135,7 +138,12 @@ const (
 	loadNotAwaited             // The operator does not pause its first input.
 	backlogNotAwaited          // It does not pause that input after a restore.
 	pauseBypassed              // An operator between the paused sources and the task has emitted records.
+	timersNotHeld              // No batch of the first input has come first, but timers have fired after a restore.
 )
+
+// fireTimers notes that processing-time timers of the first operator fire. Only after a restore can they have come due
+// while the job did not read its second input.
+func (l *loadTracker) fireTimers() { l.timersFired = l.watchesOrder && l.config.restored }
 
 // receiveBatch notes a batch of records from an input.
 func (l *loadTracker) receiveBatch(input int) disorder {
@@ -149,11 +157,14 @@ func (l *loadTracker) receiveBatch(input int) disorder {
 	loaded := l.load.delivered[input]
 	// Without a restore, the backlog has ended with the load.
 	caughtUp := l.backlog.delivered[input] || (loaded && !l.config.restored)
-	if !l.overtaken || caughtUp {
+	overtaken, timersFired := l.overtaken, l.timersFired
+	if caughtUp || !overtaken && !timersFired {
 		return inOrder
 	}
-	l.overtaken = false
+	l.overtaken, l.timersFired = false, false
 	switch {
+	case !overtaken:
+		return timersNotHeld
 	case loaded && !l.config.awaitsBacklog:
 		return backlogNotAwaited
 	case l.config.head == graph.LoadSecondFirst:

@@ -14,10 +14,15 @@ type EndAware interface {
 	InputsEnded()
 }
 
-// releaseFinalWatermark advances to the final watermark unless the first operator holds it back.
+// releaseFinalWatermark advances to the final watermark unless the first operator or its timers hold it back.
 func (t *Task) releaseFinalWatermark() (released bool, err error) {
-	if held, err := t.endAware.HoldsFinalWatermark(); held || err != nil {
-		return false, err
+	if t.holdsAnyTimer() {
+		return false, nil
+	}
+	if t.endAware != nil {
+		if held, err := t.endAware.HoldsFinalWatermark(); held || err != nil {
+			return false, err
+		}
 	}
 	t.finalPending = false
 	return true, t.eventTime(math.MaxInt64, false)

@@ -184,6 +184,7 @@ func (t *Task) receive(ch int, e Element) error {
 			if t.endAware != nil {
 				t.endAware.InputsEnded()
 			}
+			t.releaseTimers() // A drain has ended the load early.
 			t.closing, t.finalPending = true, false
 			return t.beginAdvance(math.MaxInt64)
 		}
@@ -218,7 +219,8 @@ func (t *Task) inputTime() error {
 		t.noteInputTime(wm)
 		return nil
 	}
-	if t.endAware != nil && wm > t.wm && wm == math.MaxInt64 {
+	isFinal := wm > t.wm && wm == math.MaxInt64
+	if isFinal && (t.endAware != nil || t.holdsAnyTimer()) {
 		wm, t.finalPending = t.beforeFinalWatermark(), true
 	}
 	return t.eventTime(wm, idle)

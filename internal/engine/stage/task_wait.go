@@ -87,8 +87,8 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 	if t.Batch {
 		return d
 	}
-	for _, op := range t.Operators {
-		at, ok := op.NextProcessingTime()
+	for i := range t.Operators {
+		at, ok := t.nextProcessingTime(i)
 		if !ok {
 			continue
 		}

@@ -54,6 +54,9 @@ func (t *Task) beginAdvance(wm int64) error {
 // advance does one step of the current advance, operator by operator.
 func (t *Task) advance() error {
 	defer t.Contexts[0].enter()
+	if fired, err := t.fireOwedTimers(); fired || err != nil {
+		return err
+	}
 	for t.at < len(t.Operators) {
 		op := t.Operators[t.at]
 		t.Contexts[t.at].enter()
