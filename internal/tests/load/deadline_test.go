@@ -1,0 +1,241 @@
+//go:build long
+
+package load
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// An order waits for its customer for patience. The result is found or missed.
+const (
+	patience      = 10 * time.Second
+	found, missed = 1, -1
+)
+
+// deadline is a left latest join with a processing-time timer.
+type deadline struct {
+	open   state.Value[bool]
+	timers state.Timers
+}
+
+func newDeadline(r *state.Registry) *deadline {
+	return &deadline{state.ValueIn[bool](r, "open"), state.ProcessingTimers(r)}
+}
+
+func (d *deadline) ProcessFirst(*stream.Ctx[int, int], int) error {
+	if err := d.open.Set(true); err != nil {
+		return err
+	}
+	return d.timers.Set(time.Now().Add(patience))
+}
+
+func (d *deadline) ProcessSecond(c *stream.Ctx[int, int], _ int) error { return d.end(c, found) }
+func (d *deadline) OnTimer(c *stream.Ctx[int, int], _ time.Time) error { return d.end(c, missed) }
+
+// end gives its result the time of the last order, so that a final watermark which came first would make it late.
+func (d *deadline) end(c *stream.Ctx[int, int], result int) error {
+	if open, err := d.open.Get(); err != nil || !open {
+		return err
+	}
+	c.EmitAt(result, time.Unix(keys, 0))
+	return d.open.Clear()
+}
+
+// broadcastDeadline looks for the customer when the wait ends.
+type broadcastDeadline struct {
+	*deadline
+	customers state.Broadcast[int, int]
+}
+
+func (d broadcastDeadline) Process(c *stream.Ctx[int, int], n int) error { return d.ProcessFirst(c, n) }
+
+func (d broadcastDeadline) ProcessBroadcast(_ *stream.Ctx[int, int], n int) error {
+	return d.customers.Put(n, found)
+}
+
+func (d broadcastDeadline) OnTimer(c *stream.Ctx[int, int], _ time.Time) error {
+	if known, err := d.customers.Contains(c.Key()); err != nil || known {
+		return errors.Join(err, d.end(c, found))
+	}
+	return d.end(c, missed)
+}
+
+type waiter func(orders, customers numbers, load stream.Option) numbers
+
+var waiters = map[string]waiter{
+	"WaitForValue": func(orders, customers numbers, load stream.Option) numbers {
+		result := func(_ int, customer *int) int {
+			if customer == nil {
+				return missed
+			}
+			return found
+		}
+		both := stream.Connect(byKey(orders), byKey(customers))
+		return stream.LeftLatestJoin(both, "wait", stream.KeepForever, result, stream.WaitForValue(patience), load)
+	},
+	"CoProcess": func(orders, customers numbers, load stream.Option) numbers {
+		return stream.CoProcess(stream.Connect(byKey(orders), byKey(customers)), "wait", newDeadline, load)
+	},
+	"KeyedBroadcastProcess": func(orders, customers numbers, load stream.Option) numbers {
+		newFunction := func(r *state.Registry) broadcastDeadline {
+			return broadcastDeadline{newDeadline(r), state.BroadcastIn[int, int](r, "customers")}
+		}
+		return stream.KeyedBroadcastProcess(stream.Connect(byKey(orders), stream.Broadcast(customers)), "wait", newFunction, load)
+	},
+}
+
+// downtime is a job that was stopped while an order of each key waited. All customers but one were written in time, and
+// the wait is over. The limit of their source is 0, so the next load lasts until the test raises it.
+type downtime struct {
+	*testing.T
+	dir, orders, customers string
+	wait                   waiter
+	load                   stream.Option
+	limit                  *ratelimit.Rate
+	// out has the results, and counted their number in each window of event time.
+	out, counted *collect.Sink[int]
+	log          *logCount
+}
+
+func afterDowntime(t *testing.T, load stream.Option, test func(*downtime)) {
+	for name, wait := range waiters {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := &downtime{
+					T: t, dir: t.TempDir(), orders: t.TempDir(), customers: t.TempDir(), wait: wait, load: load,
+					limit: ratelimit.PerSecond(100), out: collect.NewExactlyOnce[int](), counted: collect.NewExactlyOnce[int](),
+					log: &logCount{text: "pass stream.LoadFirstAtEachStart() to hold them"},
+				}
+				d.write(d.orders, keys)
+				expect.NoError(t, d.start(2, untilCaughtUp).Wait())
+				d.write(d.customers, keys-1)
+				expect.NoError(t, d.limit.Set(0))
+				<-time.After(2 * patience)
+				test(d)
+			})
+		})
+	}
+}
+
+// write adds a file with the numbers below n to a folder.
+func (d *downtime) write(dir string, n int) {
+	var text []byte
+	for i := range n {
+		text = fmt.Appendln(text, i)
+	}
+	expect.NoError(d.T, os.WriteFile(filepath.Join(dir, "all"), text, 0o600))
+}
+
+func (d *downtime) start(parallelism int, opts ...runner.Option) *runner.Handle {
+	watch := func(dir string) *file.Files[int] {
+		return file.Source(dir, file.JSONLines[int](), file.Watch(time.Second))
+	}
+	build := func(j *stream.Job) {
+		orders := stream.From(j, "orders", watch(d.orders), inSeconds)
+		customers := stream.From(j, "customers", ratelimit.Limit(watch(d.customers), d.limit), watermark.NoEventTime[int]())
+		results := d.wait(orders, customers, d.load)
+		stream.To(results, "out", d.out)
+		count := func(_ window.Span, n int64) int { return int(n) }
+		stream.To(stream.AggregateAll(results, "count", window.Tumbling(time.Hour), agg.Count[int](), count), "counted", d.counted)
+	}
+	h, err := runner.Start(d.Context(), "deadline", build, append(opts,
+		runner.WithParallelism(parallelism), runner.WithLogger(warningsTo(d.log)),
+		runner.WithOption("execution.checkpointing.dir", d.dir), runner.WithOption("execution.checkpointing.interval", "1 s"))...)
+	expect.NoError(d.T, err)
+	d.Cleanup(func() { <-h.Done() })
+	<-time.After(5 * time.Second)
+	return h
+}
+
+func (d *downtime) finishLoad() {
+	expect.NoError(d.T, d.limit.Set(100))
+	<-time.After(5 * time.Second)
+}
+
+func (d *downtime) want(founds, misses int) {
+	d.Helper()
+	want := append(slices.Repeat([]int{missed}, misses), slices.Repeat([]int{found}, founds)...)
+	if got := slices.Sorted(slices.Values(d.out.Values())); !slices.Equal(got, want) {
+		d.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// Checkpoints complete during the load, and a stop keeps the timers for the next start.
+func TestDeadlinesWaitForTheLoadAtEachStart(t *testing.T) {
+	afterDowntime(t, stream.LoadFirstAtEachStart(), func(d *downtime) {
+		h := d.start(3)
+		if h.Status().Checkpoints == 0 {
+			d.Error("no checkpoint has completed during the load")
+		}
+		expect.NoError(d.T, h.Stop(d.Context()))
+		d.start(16)
+		d.want(0, 0)
+		d.finishLoad()
+		d.want(keys-1, 1)
+		if d.log.Load() > 0 {
+			d.Error("the job warns of timers that it has held")
+		}
+	})
+}
+
+func TestScheduledRunFiresTheHeldTimers(t *testing.T) {
+	afterDowntime(t, stream.LoadFirst(), func(d *downtime) {
+		h := d.start(2, untilCaughtUp)
+		d.want(0, 0)
+		d.finishLoad()
+		expect.NoError(d.T, h.Wait())
+		d.want(keys-1, 1)
+	})
+}
+
+func TestDrainFiresTheHeldTimersBeforeTheFinalWatermark(t *testing.T) {
+	afterDowntime(t, stream.LoadFirstAtEachStart(), func(d *downtime) {
+		h := d.start(2)
+		_, err := h.DrainWithSavepoint(d.Context(), d.TempDir())
+		expect.NoError(d.T, err)
+		d.want(0, keys)
+		if got := d.counted.Values(); !slices.Equal(got, []int{keys}) {
+			d.Errorf("the window has counted %v results, want %d", got, keys)
+		}
+	})
+}
+
+func TestTimersThatOvertakeTheBacklogNameTheOption(t *testing.T) {
+	afterDowntime(t, stream.LoadFirst(), func(d *downtime) {
+		d.start(2)
+		d.want(0, keys)
+		d.finishLoad()
+		if d.log.Load() == 0 {
+			d.Error("the job does not warn")
+		}
+	})
+}
+
+func TestHarnessFiresTimersAfterARestore(t *testing.T) {
+	h := streamtest.NewConnected(t, func(orders, customers numbers) numbers {
+		return waiters["WaitForValue"](orders, customers, stream.LoadFirstAtEachStart())
+	})
+	h.Push(0)
+	h.Rescale(2)
+	h.AdvanceClock(patience)
+	h.Expect(missed)
+}
