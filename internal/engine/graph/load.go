@@ -56,6 +56,15 @@ func (p *Plan) trackBacklogs() {
 	}
 }
 
+// trackPauses extends Stage.StartsPaused from the sources to the stages after them.
+func (p *Plan) trackPauses() {
+	for _, s := range p.Stages {
+		for _, e := range s.Inputs {
+			s.StartsPaused = s.StartsPaused || e.From.StartsPaused
+		}
+	}
+}
+
 // AwaitsBacklog reports whether the node pauses its first input at each start. Every scheduled run begins
 // with a backlog on both inputs, which a continuous job would have read in their order of arrival.
 func (n *Node) AwaitsBacklog(scheduledRun bool) bool {

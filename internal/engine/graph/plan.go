@@ -40,6 +40,8 @@ type Stage struct {
 	Backlog Load
 	// Pauses are the sources that the head pauses if it has LoadSecondFirst.
 	Pauses []*Node
+	// StartsPaused is true if the head is among the Pauses of any stage, or reads from such a source.
+	StartsPaused bool
 }
 
 // CrossEdge is an edge between two stages.
@@ -121,7 +123,11 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 	p.trackBacklogs()
 	for n, sources := range pausedSources(g.Nodes) {
 		home[n].Pauses = sources
+		for _, source := range sources {
+			home[source].StartsPaused = true
+		}
 	}
+	p.trackPauses()
 	return p, nil
 }
 

@@ -36,6 +36,8 @@ const (
 	BacklogEnd
 	// Notices carries changes in the status of the sources; see time_notices.go.
 	Notices
+	// Unpaused announces that no source of the channel waits for a load any more; see load_unpause.go.
+	Unpaused
 )
 
 // Element is what travels through a channel, in order.

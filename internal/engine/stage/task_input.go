@@ -15,6 +15,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 	if t.Gate.isClosed() && !t.source.Pending() { // A barrier waits for the pending records.
 		return full, nil
 	}
+	t.unpause()
 	st, forward, err := t.source.Poll()
 	if err != nil {
 		return worked, err
@@ -169,6 +170,8 @@ func (t *Task) receive(ch int, e Element) error {
 		return t.inputTime()
 	case Loaded, BacklogEnd, Drained:
 		t.receiveEnd(ch, e.Kind)
+	case Unpaused:
+		t.unpause()
 	case Withdrawn:
 		if t.assigner == nil { // The watermark of an assigner does not depend on those of its inputs.
 			t.withdrawRestoredTime()

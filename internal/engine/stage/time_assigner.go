@@ -13,7 +13,7 @@ type TimeAssigner interface {
 	OnForward(func(wm int64) error)
 	// Watermark returns the operator's event time and whether it is idle. input is the watermark of the inputs, and
 	// inputIdle is true if all that have not ended are idle. reading is true if the task was free to read all inputs
-	// since the last call.
+	// since the last call, and none of their sources waits for a load.
 	Watermark(input int64, inputIdle, reading bool) (wm int64, idle bool)
 }
 
@@ -59,7 +59,8 @@ func (t *Task) assignWatermark(now time.Time) error {
 	if !a.changed && !t.Contexts[0].Stepped && now.Sub(t.lastWatermark) < t.WatermarkInterval {
 		return nil
 	}
-	wm, idle := a.Watermark(a.wm, a.allIdle, !t.backPressured && t.aligning == 0)
+	reading := !t.backPressured && t.aligning == 0 && t.PausedInputs == 0
+	wm, idle := a.Watermark(a.wm, a.allIdle, reading)
 	a.changed = false
 	t.backPressured = false
 	t.lastWatermark = now

@@ -18,6 +18,8 @@ type TimeOrigin struct {
 	// MeetsInputTime is true for a TimeAssigner if a later operator combines its watermarks with those that it has
 	// replaced. Only then are the old and the new times known to be comparable.
 	MeetsInputTime bool
+	// Flow is nil except in a scheduled run.
+	Flow *Flow
 }
 
 // notices is a task's part in that exchange.
@@ -61,6 +63,9 @@ func (c *Context) Trailing(at int64) (millis int64) {
 
 func (t *Task) notify(event inputtime.Event, millis int64) {
 	if t.Origin == nil || t.Batch {
+		return
+	}
+	if event == inputtime.Advanced && !t.Restored { // Without a restore, every watermark is new.
 		return
 	}
 	if event == inputtime.Disordered && t.combiner.MixesSplits() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 )
 
 // gates connects each subtask that pauses sources with those source subtasks.
@@ -68,6 +69,19 @@ func PausedAtStart(p *graph.Plan) map[stage.TaskID]int {
 		}
 	}
 	return holders
+}
+
+// pausedInputs returns stage.TaskConfig.PausedInputs for a subtask.
+func pausedInputs(s *graph.Stage, producers []inputtime.Producer) (n int) {
+	if s.StartsPaused && s.Head().Role == graph.Source {
+		return 1
+	}
+	for _, p := range producers {
+		if s.Inputs[p.Edge].From.StartsPaused {
+			n++
+		}
+	}
+	return n
 }
 
 // collectSources appends the sources among t and the subtasks upstream of t that are not in seen.

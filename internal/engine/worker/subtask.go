@@ -106,6 +106,10 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	}
 	task.Topology = w.timeRoutes.topology(s.stage, c.Producers)
 	task.Origin = w.timeRoutes.origins[s.stage]
+	if !w.cfg.Stepped { // A harness pauses no source, and its test sets the watermarks.
+		task.PausedInputs = pausedInputs(s.stage, c.Producers)
+		task.Restored = c.From != nil
+	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
 		op := n.BodyIn(w.cfg.Plan.JSONForm).(stage.Factory).NewOperator()

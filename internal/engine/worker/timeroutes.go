@@ -50,7 +50,29 @@ func newTimeRoutes(plan *graph.Plan) timeRoutes {
 	for s, origin := range t.origins {
 		origin.MeetsInputTime = t.meetsInputTime(s)
 	}
+	if plan.Settings.ScheduledRun {
+		t.connectFlows(plan)
+	}
 	return t
+}
+
+// connectFlows sets stage.TimeOrigin.Flow for the assigners, and for those of their sources that issue notices.
+func (t timeRoutes) connectFlows(plan *graph.Plan) {
+	sources := map[*graph.Node]*stage.Flow{}
+	for _, s := range plan.Stages { // Producers come first.
+		origin, head := t.origins[s], s.Head()
+		switch {
+		case origin == nil:
+		case origin.FeedsAssigner:
+			origin.Flow = &stage.Flow{}
+			sources[head] = origin.Flow
+		case head.ReplacesEventTime():
+			origin.Flow = &stage.Flow{}
+			for _, source := range head.Sources() {
+				origin.Flow.Sources = append(origin.Flow.Sources, sources[source])
+			}
+		}
+	}
 }
 
 // through extends the routes to the inputs of a stage by that stage.

@@ -24,12 +24,14 @@ type Combiner struct {
 	// tied is the number of counted channels whose watermark is leading.
 	tied int
 	idle bool
-	// moves counts the watermarks of all channels. The first of each does not count, because it may be a restored one.
+	// moves counts the watermarks of all channels for which isMove is true.
 	moves int64
 	// awaitsEdges is the argument of AwaitEdges.
 	awaitsEdges bool
 	// overtakesQuiet is the argument of OvertakeQuiet.
 	overtakesQuiet bool
+	// restored is true after Restored.
+	restored bool
 }
 
 type channel struct {
@@ -72,7 +74,7 @@ func NewCombiner(n int, t Topology) *Combiner {
 		c.edges[i].routes = routes
 		for _, r := range routes {
 			if c.origin(r.ID) == nil {
-				c.origins = append(c.origins, origin{Origin: r.Origin})
+				c.origins = append(c.origins, origin{Origin: r.Origin, stored: none})
 			}
 		}
 	}
@@ -125,7 +127,7 @@ func (c *Combiner) Advance(i int, watermark int64) bool {
 		c.tied--
 		matters = false
 	}
-	if ch.watermark != none && watermark > ch.watermark {
+	if c.isMove(ch, watermark) {
 		c.moves++
 		ch.movedAt = c.moves
 	}
@@ -189,7 +191,7 @@ func (c *Combiner) stateOf(ch *channel) state {
 		return ended
 	case ch.isIdle():
 		return idle
-	case ch.state == counted, ch.watermark >= min(c.output, earlier(c.furthest, ch.edge.slack)):
+	case ch.state == counted, ch.highest() >= min(c.output, earlier(c.furthest, ch.edge.slack)):
 		return counted
 	}
 	return behind
@@ -214,35 +216,50 @@ func (c *Combiner) limit(ch, leader *channel, overtakesQuiet bool) int64 {
 	switch {
 	case ch.state == behind && c.isAboutToCatchUp(ch):
 		return ch.watermark
-	case ch.watermark == none, ch.edge == leader.edge:
+	case ch.edge == leader.edge:
+		return end
+	}
+	limit := c.limitAt(ch.watermark, ch, leader, overtakesQuiet)
+	if stored := ch.edge.stored; stored > ch.watermark { // The channel also stands for the subtask that had this watermark.
+		limit = min(limit, c.limitAt(stored, ch, leader, overtakesQuiet))
+	}
+	return limit
+}
+
+// limitAt is limit for a channel of another edge than the leader's, if the channel were at a watermark.
+func (c *Combiner) limitAt(watermark int64, ch, leader *channel, overtakesQuiet bool) int64 {
+	switch {
+	case watermark == none:
 		return end
 	case c.awaitsEdges && !c.idle:
-		return ch.watermark
+		return watermark
 	}
 	// An operator's delay also counts while the operator is idle. A join that holds back 15 minutes, and whose sources
 	// have paused at 12:00, has the watermark 11:45. It may yet report an order of 11:46 as unpaid, so a leader that has
 	// paused at 12:05 does not move the output.
 	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
 	pausedTogether := related(ch, leader) && c.isPaused(ch) && c.isPaused(leader)
-	movedWithout := leader.movedAt > ch.countedAt || overtakesQuiet && c.isQuiet(ch, leader)
+	// If a scheduled run has read a backlog of ch, a later move only shows which backlog was finished first.
+	movedWhileIdle := leader.movedAt > ch.countedAt && !c.hasRecords(ch)
+	movedWithout := movedWhileIdle || overtakesQuiet && c.isQuiet(ch, leader)
 	switch {
-	case !hasMovedOn(leader, ch, delay, movedWithout && !pausedTogether):
-		return ch.watermark
+	case !hasMovedOn(leader, watermark, delay, movedWithout && !pausedTogether):
+		return watermark
 	case pausedTogether: // A branch with few records is far behind, but its next record can have the usual delay.
 		return earlier(leader.watermark, delay)
 	}
 	return end
 }
 
-// hasMovedOn reports whether the leader has left a channel with a delay behind, so that waiting would stall it. In the
-// example of limit, that is so if the leader passes 12:00 while the join is idle, or has paused after 12:15: no record
-// of the join can then find a partner that is on time. movedAlone is true in the first case.
-func hasMovedOn(leader, ch *channel, delay int64, movedAlone bool) bool {
+// hasMovedOn reports whether the leader has left behind a channel with a watermark and a delay, so that waiting would
+// stall it. In the example of limitAt, that is so if the leader passes 12:00 while the join is idle, or has paused after
+// 12:15: no record of the join can then find a partner that is on time. movedAlone is true in the first case.
+func hasMovedOn(leader *channel, watermark, delay int64, movedAlone bool) bool {
 	reached := earlier(leader.watermark, delay)
 	if !movedAlone {
 		reached = earlier(reached, delay)
 	}
-	return reached > ch.watermark
+	return reached > watermark
 }
 
 // isAboutToCatchUp reports whether the sources of a channel have already caught up on another channel, so that their

@@ -27,6 +27,11 @@ const (
 	Trails
 	// HasRecords precedes the first record of the subtask in a scheduled run.
 	HasRecords
+	// Advanced precedes the first watermark of the subtask that does not come from the restored snapshot.
+	Advanced
+	// Stored means that a subtask of an assigner had the watermark Millis in the restored snapshot, but that the
+	// assigner resumes from a lower one.
+	Stored
 
 	// The remaining events only explain late records.
 
@@ -49,8 +54,10 @@ type origin struct {
 	asleep int
 	// delay and trails are the highest values of Delays and Trails.
 	delay, trails int64
-	// hasRecords is true after HasRecords.
-	hasRecords bool
+	// hasRecords and advanced are true after HasRecords and Advanced.
+	hasRecords, advanced bool
+	// stored is the highest value of Stored, or none.
+	stored int64
 	evidence
 }
 
@@ -122,6 +129,11 @@ func (c *Combiner) learn(n Notice) (isNew bool) {
 		c.computeLags()
 	case HasRecords:
 		o.hasRecords = true
+	case Advanced:
+		o.advanced = true
+	case Stored:
+		o.stored = max(o.stored, n.Millis)
+		c.computeLags()
 	}
 	o.evidence.add(n, c.output)
 	return true

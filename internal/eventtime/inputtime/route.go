@@ -91,6 +91,8 @@ type edge struct {
 	hidesBound bool
 	// slack is how far the edge trails the fastest other edge if the origins of both are equally far.
 	slack int64
+	// stored is the watermark that the edge would have if its assigners were at their Stored watermarks, or none.
+	stored int64
 }
 
 // distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to
@@ -125,17 +127,18 @@ func (c *Combiner) Trailing(at int64) (millis int64) {
 	return millis
 }
 
-// computeLags sets the fields of the edges that follow from their routes and from the delays of the origins.
+// computeLags sets the fields of the edges that follow from their routes and from the notices of the origins.
 func (c *Combiner) computeLags() {
 	for i := range c.edges {
 		e := &c.edges[i]
-		*e = edge{routes: e.routes, minLag: end, minDelay: end}
+		*e = edge{routes: e.routes, minLag: end, minDelay: end, stored: none}
 		e.hidesBound = slices.ContainsFunc(e.routes, func(r Route) bool { return r.HidesBound })
 		for _, r := range e.routes {
 			if r.Replaced {
 				continue
 			}
 			o := c.origin(r.ID)
+			e.stored = max(e.stored, earlier(o.stored, r.MaxDelay))
 			own := max(r.Bound, o.delay)
 			e.minLag = min(e.minLag, r.MinDelay+own)
 			e.maxLag = max(e.maxLag, r.MaxDelay+own+o.trails)

@@ -133,6 +133,8 @@ func (tr *trace) apply(command string, args []string) {
 		tr.printState(nil)
 	case "overtake-quiet":
 		c.OvertakeQuiet(true)
+	case "restored":
+		c.Restored()
 	case "quiet-holder":
 		tr.say("%s", cmp.Or(c.QuietHolder(), "none"))
 	case "trailing":
@@ -176,6 +178,7 @@ func (tr *trace) deliver(ch int, words []string, news []Notice) []Notice {
 
 var eventNames = []string{
 	Slept: "slept", Woke: "woke", Resumed: "resumed", Delays: "delays", Trails: "trails", HasRecords: "has-records",
+	Advanced: "advanced", Stored: "stored",
 	SplitWoke: "split-woke", Disordered: "disordered", Mixed: "mixed", SplitAdded: "split-added",
 }
 

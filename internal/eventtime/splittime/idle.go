@@ -57,11 +57,17 @@ func (s *Tracker) wakeLagging() {
 	s.combined.recompute(false)
 }
 
-// quietTimeout returns the longest quiet time in milliseconds that the strategy waits for, or 0.
-func (s *Tracker) quietTimeout() int64 { return max(s.strategy.Idle, s.strategy.WallLag) }
+// QuietTimeout returns the longest quiet time in milliseconds that the strategy waits for, or 0.
+func (s *Tracker) QuietTimeout() int64 { return max(s.strategy.Idle, s.strategy.WallLag) }
+
+// IsQuiet reports whether a split has been quiet for QuietTimeout, which must not be 0, as of the last Tick.
+func (s *Tracker) IsQuiet(id string) bool {
+	sp := s.get(id)
+	return !sp.sawRecords && sp.quiet >= s.QuietTimeout()
+}
 
 func (s *Tracker) tick(sp *split, passed int64) {
-	timeout := s.quietTimeout()
+	timeout := s.QuietTimeout()
 	switch {
 	case timeout == 0:
 	case sp.sawRecords:
@@ -112,8 +118,11 @@ func (s *Tracker) FollowWallClock(wall int64) {
 	if lag == 0 {
 		return
 	}
-	elapsed := wall - s.wall
-	s.wall = wall
+	var elapsed int64
+	if s.hasFollowed {
+		elapsed = wall - s.wall
+	}
+	s.wall, s.hasFollowed = wall, true
 	for _, sp := range s.busy {
 		quietAt := wall
 		if !sp.confirmed.IsZero() {
@@ -123,7 +132,7 @@ func (s *Tracker) FollowWallClock(wall int64) {
 		}
 		sp.unconfirmed = 0
 		if !sp.sawRecords && !sp.paused && sp.quiet >= lag {
-			s.combined.raise(sp.channel, quietAt-lag-1)
+			s.advance(sp, quietAt-lag-1)
 		}
 	}
 }

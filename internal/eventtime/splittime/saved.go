@@ -14,6 +14,9 @@ type Saved struct {
 	Delay int64 `json:"delay,omitempty"`
 	// InputTime is the highest time in the input of an assigner, or nil.
 	InputTime *int64 `json:"input_time,omitempty"`
+	// Highest is the highest watermark that a subtask of an assigner had before a restore lowered it. It is nil once
+	// this subtask has reached that watermark.
+	Highest *int64 `json:"highest,omitempty"`
 }
 
 // Finished is the event time that outlasts the splits of a source subtask.

@@ -8,7 +8,7 @@ import "slices"
 // SaveQuiet is like Save, but also stores since when each split has had no records. wall is the wall clock in ms. With
 // an idle timeout of 10 minutes and a run every 4 minutes, an empty split thus becomes idle in the fourth run.
 func (s *Tracker) SaveQuiet(wall int64) Saved {
-	if s.quietTimeout() == 0 {
+	if s.QuietTimeout() == 0 {
 		return s.Save()
 	}
 	saved := Saved{Strategy: s.strategy.Identity}
@@ -26,7 +26,7 @@ func (s *Tracker) SaveQuiet(wall int64) Saved {
 // AwaitsConfirmation reports whether a restored split may have been quiet for the timeout, and its reader
 // has yet to confirm that it is still empty.
 func (s *Tracker) AwaitsConfirmation() bool {
-	if s.caughtUp == nil || s.quietTimeout() == 0 {
+	if s.caughtUp == nil || s.QuietTimeout() == 0 {
 		return false
 	}
 	return slices.ContainsFunc(s.busy, func(sp *split) bool {

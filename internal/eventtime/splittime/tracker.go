@@ -43,10 +43,13 @@ type Tracker struct {
 	caughtUp func(split string) (time.Time, bool)
 	// idleChecked is when caughtUp was last called for the idle splits.
 	idleChecked time.Time
-	// wall is the argument of the last FollowWallClock.
-	wall int64
+	// wall is the argument of the last FollowWallClock, if hasFollowed is true.
+	wall        int64
+	hasFollowed bool
 	// finished is the highest watermark of the released splits.
-	finished  int64
+	finished int64
+	// advanced is the result of Advanced.
+	advanced  bool
 	lastBatch Batch
 }
 
@@ -332,9 +335,18 @@ func (s *Tracker) Advance() Change {
 // because a generator must not end event time.
 func (s *Tracker) raise(sp *split) {
 	if sp.generator != nil {
-		s.combined.raise(sp.channel, min(sp.generator.Current(), End-1))
+		s.advance(sp, min(sp.generator.Current(), End-1))
 	}
 }
+
+// advance raises the watermark of a split to a value that does not come from a snapshot.
+func (s *Tracker) advance(sp *split, watermark int64) {
+	s.advanced = s.advanced || watermark > s.combined.channels[sp.channel].watermark
+	s.combined.raise(sp.channel, watermark)
+}
+
+// Advanced reports whether a generator or the wall clock has raised the watermark of any split. Restore does not count.
+func (s *Tracker) Advanced() bool { return s.advanced }
 
 // idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
 func (s *Tracker) idleIfQuiet(sp *split) {

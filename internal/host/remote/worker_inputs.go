@@ -146,7 +146,8 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 		}
 	case stage.Notices:
 		e.Notices, err = parseNotices(payload)
-	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.BacklogEnd:
+	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.BacklogEnd,
+		stage.Unpaused:
 	default:
 		err = frame.ErrMalformed
 	}

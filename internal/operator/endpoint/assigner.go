@@ -70,14 +70,19 @@ type assignerOp struct {
 	inputIdle      bool
 	// overtaken is true if the input has moved on while the subtask was idle by its own timeout.
 	overtaken bool
-	run       scheduledRecords
+	progress  progress
 	causes    lateCauses
 	lag       assignerLag
+	// waiting is true until wait has the whole time before the end of a scheduled run's backlog.
+	waiting bool
+	wait    backlogWait
 	// lost is why no watermark was restored, until warnIfStanding has nothing more to do. Otherwise it is "".
 	lost string
 	// awaitsFirst is true from a restore until the first record. resumed is then the restored watermark, or None.
 	awaitsFirst bool
 	resumed     int64
+	// highest is the highest watermark that any subtask had before a restore, or None.
+	highest int64
 }
 
 var _ stage.TimeAssigner = (*assignerOp)(nil)
@@ -93,6 +98,8 @@ func (o *assignerOp) Open(c *stage.Context) error {
 	}
 	o.inputWatermark = watermark.None
 	o.lag.newest = watermark.None
+	o.highest = watermark.None
+	o.waiting = c.ScheduledRun
 	o.clock = newPollClock(c.WatermarkInterval)
 	o.splits = newTracker(o.strategy)
 	o.EnterUserCode() // the constructor of the watermark generator
@@ -163,7 +170,8 @@ func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 			return 0, err
 		}
 	}
-	o.run.observe(o.Context)
+	o.progress.noteBatch(o.Context)
+	o.progress.noteWatermark(o.Context, o.splits.Advanced())
 	o.causes.observe(o.Context, o.splits, now)
 	n = step.Taken
 	if err := o.Main.Pass(o.rows.Layout.Records.Sub(vals, 0, n), times[:n], nil); err != nil || !step.Forward {
@@ -182,11 +190,13 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	o.followInput(input, inputIdle)
 	o.EnterUserCode() // the watermark generator
 	o.splits.Tick(o.quietClock(), reading)
-	o.splits.FollowWallClock(c.Now())
+	passedOver := o.followClock()
 	o.splits.Advance()
 	o.LeaveUserCode()
 	wm = o.splits.Watermark()
-	o.idle = o.splits.Idle() || inputIdle && o.strategy.WallClockLag() == 0
+	idleWithInput := inputIdle && o.strategy.WallClockLag() == 0
+	o.idle = o.splits.Idle() || idleWithInput || passedOver
+	o.progress.noteWatermark(c, o.splits.Advanced())
 	o.lag.update(c, wm, o.idle, inputIdle)
 	o.ahead.publish(c.Metrics, o.splits)
 	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
@@ -215,7 +225,8 @@ func (o *assignerOp) quietClock() int64 {
 	}
 	now := o.clock.now()
 	o.clock.add(now, now, true) // A record would have woken the stage.
-	return o.clock.polled.Milliseconds()
+	o.withholdWait(o.clock.polled)
+	return (o.clock.polled - o.wait.withheld).Milliseconds()
 }
 
 func (o *assignerOp) EndInput() error {

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/watermark"
 )
@@ -19,6 +20,9 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	}
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
 	o.lag.save(&saved)
+	if o.highest > own.Watermark {
+		saved.Highest = new(o.highest)
+	}
 	return stage.Part{EventTime: &saved}, nil
 }
 
@@ -37,6 +41,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 	o.resumed, o.awaitsFirst = watermark.None, true
 	strategy := o.splits.Strategy().Identity
 	var stored []splittime.Split
+	highest := watermark.None
 	for i := range from.Source.Subtasks {
 		s := &from.Source.Subtasks[i]
 		if s.Ended {
@@ -52,10 +57,19 @@ func (o *assignerOp) restore(from *stage.Restore) {
 		}
 		stored = append(stored, times...)
 		o.lag.restore(s.EventTime)
+		highest = max(highest, times[0].Watermark)
+		if earlier := s.EventTime.Highest; earlier != nil && *earlier <= o.latestRestorable() {
+			highest = max(highest, *earlier)
+		}
 	}
 	o.resumed = splittime.Combine(stored)
 	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
 	o.resumeQuietTime(stored)
+	// The subtask that was furthest would hold back other inputs while it is idle. It is not known which that is now.
+	if highest > o.resumed {
+		o.highest = highest
+		o.Context.Notify(inputtime.Stored, highest)
+	}
 }
 
 // checkFirstBatch compares the first records after a restore with the restored watermark.

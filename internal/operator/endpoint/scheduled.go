@@ -1,26 +1,12 @@
 package endpoint
 
 import (
-	"time"
-
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
-	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 )
 
 // This file has the event time of sources and assigners in a scheduled run.
-
-// scheduledRecords tells later operators that a subtask has records in this run; see inputtime.HasRecords.
-type scheduledRecords struct{ announced bool }
-
-// observe is called before each batch is emitted.
-func (r *scheduledRecords) observe(c *stage.Context) {
-	if c.ScheduledRun && !r.announced {
-		r.announced = true
-		c.Notify(inputtime.HasRecords, 0)
-	}
-}
 
 // saveSplitTimes returns the event time for a snapshot. Only a scheduled run stores the quiet times.
 func saveSplitTimes(c *stage.Context, splits *splittime.Tracker) splittime.Saved {
@@ -28,17 +14,6 @@ func saveSplitTimes(c *stage.Context, splits *splittime.Tracker) splittime.Saved
 		return splits.SaveQuiet(c.Now())
 	}
 	return splits.Save()
-}
-
-// resumeQuietTime continues the subtask's quiet time from the previous run. The end of the backlog confirms that the
-// subtask has had no records since.
-func (o *assignerOp) resumeQuietTime(stored []splittime.Split) {
-	c := o.Context
-	if !c.ScheduledRun || len(stored) != c.Parallelism {
-		return
-	}
-	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed, QuietSince: stored[c.Subtask].QuietSince})
-	o.splits.Confirm(func(string) (time.Time, bool) { return time.Now(), c.BacklogReceived() })
 }
 
 // checkTimeCaughtUp sets o.timeCaughtUp once the next watermark is the one that a continuous job would have after the

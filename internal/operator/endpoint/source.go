@@ -45,7 +45,7 @@ type sourceOp struct {
 	load     sourceLoad
 	restored restoredTime
 	queue    sourceQueue
-	run      scheduledRecords
+	progress progress
 	causes   lateCauses
 	check    readerCheck
 	// timeCaughtUp is set by checkTimeCaughtUp.
@@ -75,6 +75,7 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	}
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
 	o.splits = newTracker(o.strategy)
+	o.restored.highest = watermark.None
 	o.newSplit.remedy = lateSplitRemedy(o.strategy.AwaitsDiscovery(), o.splits.Strategy().OrderFiles)
 	o.host = newConnectorContext(c)
 	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { //nolint:fatcontext // Open runs once.
@@ -233,11 +234,11 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	n, forward := o.rest.Len(), false
 	o.active()
+	o.progress.noteBatch(o.Context)
 	o.EnterUserCode() // the watermark generator
 	if o.strategy.Generates() {
 		now := o.Context.Now()
 		step := o.splits.OnBatch(o.reader.SplitID(), o.rest.Vals, o.rest.Times, now)
-		o.run.observe(o.Context)
 		o.causes.observe(o.Context, o.splits, now)
 		n, forward = step.Taken, step.Forward
 	}
@@ -290,6 +291,8 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	o.ahead.publish(o.Context.Metrics, o.splits)
 	o.warnIfStanding()
 	wm, idle := o.shared.advance(o.splits, o.timeLimit(reading))
+	// A subtask also gets new watermarks without a generator, as when it follows other subtasks or the clock.
+	o.progress.noteWatermark(o.Context, o.splits.Advanced() || wm > o.restored.highest)
 	own, ownIdle := o.alignedTime()
 	o.align.report(now, own, wm, ownIdle)
 	o.checkTimeCaughtUp()

@@ -25,6 +25,8 @@ type restoredTime struct {
 	// resumed has the subtask's splits that have a restored time. The value is the watermark until the split's first
 	// record, and then watermark.None.
 	resumed map[string]int64
+	// highest is the highest watermark that any subtask can restore, or watermark.None.
+	highest int64
 	// settled is true once the subtask has all splits that the enumerator found at its start.
 	settled bool
 	// lost is why a watermark was not restored, or "".
@@ -46,10 +48,15 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 		}
 		for _, t := range notAhead(s.EventTime.Splits, o.Context.Now()) {
 			r.unclaimed[t.ID] = t
+			r.highest = max(r.highest, t.Watermark)
 		}
 		finished[i] = s.EventTime.Finished
+		if f := finished[i]; f != nil {
+			r.highest = max(r.highest, f.Watermark)
+		}
 	}
 	o.restoreFinished(finished)
+	r.highest = max(r.highest, o.shared.floor)
 	if len(r.unclaimed) == 0 || from.Source.Acknowledgments != "" {
 		return
 	}
