@@ -43,6 +43,10 @@ func TestGoldenShapesWithTheInputTime(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-07f85547", storedShapes)
 }
 
+func TestGoldenShapesOfTheEighthRelease(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-19700012", storedShapes)
+}
+
 func storedShapes(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 	const keys = 3
 	var script []jobtest.Item[int64]
