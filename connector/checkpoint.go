@@ -9,8 +9,9 @@ import (
 // RequestCheckpoint brings the next periodic checkpoint forward, for an [Enumerator] whose source waits for
 // a checkpoint. The request stands until a checkpoint that begins after the call has completed, so a failed
 // checkpoint is repeated after a second. Requests share checkpoints, and honor the minimum pause. They wait
-// while a slow sink has three commits outstanding, unless execution.checkpointing.commit-pace is never. They have
-// no effect if the job takes no periodic checkpoints.
+// while a slow sink has three commits outstanding, unless execution.checkpointing.commit-pace is never. That wait
+// lasts at most 5 s until the sink's commits are known or measured to add up. Requests have no effect if the job
+// takes no periodic checkpoints.
 //
 // The call does not block. ctx must derive from EnumeratorContext.Context; with any other context the call
 // does nothing.

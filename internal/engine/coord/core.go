@@ -91,6 +91,8 @@ type Core struct {
 	wanted, wantedAt int64
 	// early and earlyRetryAt are the same for a Wanted with Early.
 	early, earlyRetryAt int64
+	// wantedSince is the time of the first Wanted among those that wait for the same trigger.
+	wantedSince int64
 	// queue holds tokens that wait for a checkpoint to be triggered.
 	queue []int64
 	// unmarked are published savepoints that await the commits of a later
@@ -289,9 +291,12 @@ func (c *Core) onRequested(r Requested) {
 func (c *Core) onWanted(e Wanted) {
 	if e.Early {
 		c.early = c.next
-	} else {
-		c.wanted = c.next
+		return
 	}
+	if !c.wantedAwaitsTrigger() { // A later request must not prolong the wait of an earlier one.
+		c.wantedSince = c.now
+	}
+	c.wanted = c.next
 }
 
 func (c *Core) onDeclined(e Declined) {

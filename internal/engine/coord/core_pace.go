@@ -3,6 +3,9 @@ package coord
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/codec"
 )
 
 // The values of Config.CommitPace.
@@ -28,15 +31,34 @@ func (e SinkCommitted) String() string {
 type SinkPrepared struct {
 	Sink string
 	ID   int64
+	// Serial is true if the sink's commits are known to add up; see isSerial.
+	Serial bool
 }
 
-func (e SinkPrepared) String() string { return fmt.Sprintf("sink %s prepared %d", e.Sink, e.ID) }
+func (e SinkPrepared) String() string {
+	if e.Serial {
+		return fmt.Sprintf("serial sink %s prepared %d", e.Sink, e.ID)
+	}
+	return fmt.Sprintf("sink %s prepared %d", e.Sink, e.ID)
+}
+
+// isSerial reports whether committables in a format, which may be nil, are known to be committed one checkpoint after
+// the other. That holds for the packages twophase and writeahead, and for the calls of a file sink that do not call
+// DeclareSharedCommit. Unlike the committer's type, the format also shows through a user's wrapper.
+func isSerial(f *codec.Format) bool {
+	if f == nil {
+		return false
+	}
+	kind, _, _ := strings.Cut(f.ID, "+") // The format of a transaction's handle follows.
+	return kind == "weir.twophase" || kind == "weir.writeahead" || kind == "weir.filesink"
+}
 
 func (c *Core) onSinkPrepared(e SinkPrepared) {
 	p := c.paces[e.Sink]
 	if !slices.Contains(p.output, e.ID) {
 		p.output = append(p.output, e.ID)
 	}
+	p.serial = e.Serial
 	c.paces[e.Sink] = p
 }
 
@@ -72,13 +94,24 @@ func (c *Core) pacedAt() (at int64) {
 // not wait for one or two slow commits, but five senders a second cannot queue 16 commits of 2 s before a stop.
 const maxUnpacedCommits = 3
 
+// maxUnprovenWait is the longest time in ms for which a Wanted waits for a sink whose commits may not add up. If that
+// sink commits all waiting checkpoints at the cost of one, the wait shortens no stop, and a sender behind a commit of
+// 20 s would miss a usual deadline of 10 s. Commits of a few seconds still set their full pace.
+const maxUnprovenWait = 5000
+
 // pacedWantedAt returns the earliest time that the paces allow for the checkpoint of a Wanted. That is when fewer than
 // maxUnpacedCommits commits are expected to be outstanding, or when all are expected to end within one interval.
 func (c *Core) pacedWantedAt() (at int64) {
 	for _, p := range c.paces {
-		if n := len(p.output); n >= maxUnpacedCommits {
-			at = max(at, min(p.outputEnd(n-maxUnpacedCommits+1), p.outputEnd(n)-c.opt.Interval))
+		n := len(p.output)
+		if n < maxUnpacedCommits {
+			continue
 		}
+		allowed := min(p.outputEnd(n-maxUnpacedCommits+1), p.outputEnd(n)-c.opt.Interval)
+		if !p.serial && !p.cost.addsUp {
+			allowed = min(allowed, c.wantedSince+maxUnprovenWait)
+		}
+		at = max(at, allowed)
 	}
 	return at
 }
@@ -115,6 +148,31 @@ type commitPace struct {
 	// those. A Wanted follows only these two, because many requests cause no output, and their commits take no time.
 	output     []int64
 	eachOutput int64
+
+	// serial is SinkPrepared.Serial, and cost measures the same for other sinks.
+	serial bool
+	cost   commitCost
+}
+
+// commitCost finds out whether the commits of a sink add up, by comparing calls with different numbers of checkpoints.
+type commitCost struct {
+	// fewest is the lowest number of checkpoints with output that a call has had, or 0. The last such call took
+	// tookFewest ms.
+	fewest, tookFewest int64
+	// addsUp is the result of the last larger call. A call that an outage has prolonged thus counts only until the next.
+	addsUp bool
+}
+
+// observe notes that a call has committed the output of n checkpoints in took ms.
+func (c *commitCost) observe(n, took int64) {
+	if c.fewest == 0 || n <= c.fewest {
+		c.fewest, c.tookFewest = n, took
+		return
+	}
+	// The limit is halfway between the two kinds. If one checkpoint takes 2 s, three add up if they take over 4 s.
+	ifShared := c.tookFewest
+	ifSerial := c.tookFewest * n / c.fewest
+	c.addsUp = took > (ifShared+ifSerial)/2
 }
 
 // timeoutMargin keeps the pace from causing timeouts. A delayed checkpoint is larger, so its commit can take several
@@ -137,12 +195,13 @@ func (p *commitPace) committed(n int, now, timeout int64) {
 // end returns when the commits of n uncommitted checkpoints are expected to end.
 func (p *commitPace) end(n int) int64 { return p.began + int64(n)*p.each }
 
-// outputCommitted updates output and eachOutput. Call it after committed. A commit without output changes neither.
+// outputCommitted updates output, eachOutput and cost. Call it after committed. A commit without output changes none.
 func (p *commitPace) outputCommitted(e SinkCommitted, now, timeout int64) {
 	before := len(p.output)
 	p.output = slices.DeleteFunc(p.output, func(id int64) bool { return id <= e.ID })
 	if n := before - len(p.output); n > 0 {
 		p.eachOutput = e.Took / int64(n)
+		p.cost.observe(int64(n), e.Took)
 	}
 	if now < p.offUntil || p.eachOutput > timeout/timeoutMargin {
 		p.eachOutput = 0

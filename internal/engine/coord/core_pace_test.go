@@ -90,3 +90,27 @@ func TestWhichCommitsSetAPace(t *testing.T) {
 		})
 	}
 }
+
+func TestCommitCost(t *testing.T) {
+	// Each call has a number of checkpoints and a duration.
+	for name, c := range map[string]struct {
+		calls  [][2]int64
+		addsUp bool
+	}{
+		"only single checkpoints":  {[][2]int64{{1, 2000}, {1, 9000}}, false},
+		"nothing to compare with":  {[][2]int64{{4, 8000}}, false},
+		"shared, with some jitter": {[][2]int64{{1, 2000}, {3, 3500}}, false},
+		"serial":                   {[][2]int64{{1, 2000}, {3, 5500}}, true},
+		"serial, then single":      {[][2]int64{{1, 2000}, {3, 6000}, {1, 2000}}, true},
+		"serial, never single":     {[][2]int64{{2, 4000}, {4, 8000}}, true},
+		"shared after an outage":   {[][2]int64{{1, 2000}, {3, 60_000}, {5, 2000}}, false},
+	} {
+		var cost commitCost
+		for _, call := range c.calls {
+			cost.observe(call[0], call[1])
+		}
+		if cost.addsUp != c.addsUp {
+			t.Errorf("%s: the commits add up: %t, want %t", name, cost.addsUp, c.addsUp)
+		}
+	}
+}

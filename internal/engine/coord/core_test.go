@@ -107,8 +107,8 @@ func (tr *trace) events(words []string) []Event {
 		return []Event{Marked{tr.number(words[1]), err}}
 	case "committed": // ID
 		return []Event{CommittedUpTo{tr.number(words[1])}}
-	case "sink-prepared": // SINK ID
-		return []Event{SinkPrepared{words[1], tr.number(words[2])}}
+	case "sink-prepared": // SINK ID [serial]
+		return []Event{SinkPrepared{words[1], tr.number(words[2]), len(words) > 3}}
 	case "sink-committed": // SINK ID TOOK
 		return []Event{SinkCommitted{words[1], tr.number(words[2]), tr.number(words[3])}}
 	case "commit-failed":

@@ -78,10 +78,15 @@ func (c *Core) periodicAt() (at int64, ok bool) {
 		return 0, false
 	}
 	at = max(c.due, c.pacedAt())
-	if c.wanted > c.latest && !slices.ContainsFunc(c.pending, c.isWanted) {
+	if c.wantedAwaitsTrigger() {
 		at = min(at, max(c.wantedAt, c.pacedWantedAt()))
 	}
 	return max(at, c.pauseUntil), true
+}
+
+// wantedAwaitsTrigger reports whether no completed or pending checkpoint satisfies the last Wanted.
+func (c *Core) wantedAwaitsTrigger() bool {
+	return c.wanted > c.latest && !slices.ContainsFunc(c.pending, c.isWanted)
 }
 
 // isWanted reports whether the completion of p would satisfy the last Wanted.

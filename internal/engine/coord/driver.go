@@ -293,7 +293,8 @@ func (d *driver) prepared(t stage.TaskID, id int64, op string, format *codec.For
 	b.prepared[sinkTask{t, op}] = true
 	d.pool.add(op, format, id, t.Subtask, committables)
 	if len(committables) > 0 && d.cfg.CommitPace != PaceNever {
-		d.post(func(d *driver) { d.step(SinkPrepared{op, id}) }) // A step here could abort b under the caller.
+		prepared := SinkPrepared{Sink: op, ID: id, Serial: isSerial(format)}
+		d.post(func(d *driver) { d.step(prepared) }) // A step here could abort b under the caller.
 	}
 }
 

@@ -5,6 +5,7 @@ package promises
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -70,28 +71,39 @@ func TestAWriteAheadSinkSetsAPace(t *testing.T) {
 	}
 }
 
-// uploads is an exactly-once sink that needs 2 s to commit the records of each checkpoint.
-type uploads struct{ *collect.Sink[int64] }
+// loads is an exactly-once sink whose commit takes took(n) for n checkpoints with output.
+type loads struct {
+	*collect.Sink[int64]
+	took func(n int) time.Duration
+}
 
-type uploader struct {
+type loader struct {
 	connector.Committer[collect.Committable]
+	took func(n int) time.Duration
 }
 
-func (u uploads) NewCommitter(ctx connector.CommitterContext) (connector.Committer[collect.Committable], error) {
-	c, err := u.Sink.NewCommitter(ctx)
-	return uploader{c}, err
+func (l loads) NewCommitter(ctx connector.CommitterContext) (connector.Committer[collect.Committable], error) {
+	c, err := l.Sink.NewCommitter(ctx)
+	return loader{c, l.took}, err
 }
 
-func (u uploader) Commit(ctx context.Context, all []collect.Committable) error {
-	backoff.Sleep(ctx, time.Duration(len(all))*2*time.Second)
-	return u.Committer.Commit(ctx, all)
+func (l loader) Commit(ctx context.Context, all []collect.Committable) error {
+	if len(all) > 0 {
+		backoff.Sleep(ctx, l.took(len(all)))
+	}
+	return l.Committer.Commit(ctx, all)
+}
+
+// uploads returns a sink that needs each to commit the records of each checkpoint.
+func uploads(each time.Duration) loads {
+	return loads{collect.NewExactlyOnce[int64](), func(n int) time.Duration { return time.Duration(n) * each }}
 }
 
 func TestStopAfterSteadySendsToASlowSink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := funcsource.New[int64]()
 		h := must(runner.Start(t.Context(), "test", func(j *stream.Job) {
-			stream.To(stream.From(j, "in", in), "out", uploads{collect.NewExactlyOnce[int64]()})
+			stream.To(stream.From(j, "in", in), "out", uploads(2*time.Second))
 		}, inDirectory(t.TempDir(), []runner.Option{runner.WithOption("execution.checkpointing.interval", "1s")})...))
 		expect.NoError(t, h.WaitRunning(t.Context()))
 		expect.NoError(t, in.Send(t.Context(), 0))
@@ -112,13 +124,73 @@ func TestStopAfterSteadySendsToASlowSink(t *testing.T) {
 	})
 }
 
+// sendInRounds sends one record, and then rounds of records in a row. The commits end before each round. It returns
+// the longest wait of each round.
+func sendInRounds(t *testing.T, to func(stream.Stream[int64]), rounds ...int) (longest []time.Duration) {
+	synctest.Test(t, func(t *testing.T) {
+		in := funcsource.New[int64]()
+		interval := runner.WithOption("execution.checkpointing.interval", "10s")
+		build := func(j *stream.Job) { to(stream.From(j, "in", in)) }
+		h := must(runner.Start(t.Context(), "test", build, inDirectory(t.TempDir(), []runner.Option{interval})...))
+		expect.NoError(t, h.WaitRunning(t.Context()))
+		expect.NoError(t, in.Send(t.Context(), 0))
+		const untilCommitted = 3 * time.Minute
+		for _, sends := range rounds {
+			backoff.Sleep(t.Context(), untilCommitted)
+			var wait time.Duration
+			for n := range int64(sends) {
+				began := time.Now()
+				expect.NoError(t, in.Send(t.Context(), n))
+				wait = max(wait, time.Since(began))
+			}
+			longest = append(longest, wait)
+		}
+		backoff.Sleep(t.Context(), untilCommitted)
+		expect.NoError(t, h.Stop(t.Context()))
+	})
+	return longest
+}
+
+const (
+	slowCommit = 20 * time.Second
+	// limitedWait is the limit of 5 s, and a margin for the checkpoint.
+	limitedWait = 5100 * time.Millisecond
+)
+
+func TestSendBesideASinkWithOneSlowCommitForAll(t *testing.T) {
+	out := loads{collect.NewExactlyOnce[int64](), func(int) time.Duration { return slowCommit }}
+	waits := sendInRounds(t, func(s stream.Stream[int64]) { stream.To(s, "out", out) }, 8, 8)
+	if slices.Max(waits) > limitedWait {
+		t.Errorf("the longest waits are %v, want at most 5s", waits)
+	}
+}
+
+func TestSendWaitsInFullOnceCommitsAreMeasuredToAddUp(t *testing.T) {
+	out := uploads(slowCommit)
+	waits := sendInRounds(t, func(s stream.Stream[int64]) { stream.To(s, "out", out) }, 4, 4)
+	if waits[0] > limitedWait || waits[1] <= limitedWait {
+		t.Errorf("the longest waits are %v, want at most 5s, and then more", waits)
+	}
+}
+
+func TestSendWaitsInFullForAWriteAheadSink(t *testing.T) {
+	out := writeahead.Idempotent(codec.Int64(), func(ctx context.Context, b *writeahead.Batch[int64]) error {
+		backoff.Sleep(ctx, slowCommit)
+		return b.Records(ctx, func(int64, int64) error { return nil })
+	}, writeahead.MaxBacklog(10)) // The writer must not be what delays the sender.
+	waits := sendInRounds(t, func(s stream.Stream[int64]) { stream.To(s, "out", out) }, 4)
+	if waits[0] <= limitedWait {
+		t.Errorf("the longest wait is %v, want a whole commit", waits[0])
+	}
+}
+
 // Only the first two records cause an upload, so the checkpoints of the others add no commit.
 func TestSendDuringTwoSlowCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := funcsource.New[int64]()
 		h := must(runner.Start(t.Context(), "test", func(j *stream.Job) {
 			few := stream.Filter(stream.From(j, "in", in), func(n int64) bool { return n < 2 })
-			stream.To(few, "out", uploads{collect.NewExactlyOnce[int64]()})
+			stream.To(few, "out", uploads(2*time.Second))
 		}, inDirectory(t.TempDir(), []runner.Option{runner.WithOption("execution.checkpointing.interval", "300ms")})...))
 		expect.NoError(t, h.WaitRunning(t.Context()))
 		for n := range int64(10) {
