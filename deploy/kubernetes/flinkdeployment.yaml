@@ -45,6 +45,8 @@ spec:
             - {name: cache, mountPath: /var/cache/visits} # Hard links between lsm and the copy need one mount.
             - {name: secrets, mountPath: /etc/visits, readOnly: true}
       volumes:
+        # On NFS with version 3 or nocto, add lookupcache=positive to the mountOptions of the PersistentVolume.
+        # See docs/reference/limits.md#platforms.
         - name: shared
           persistentVolumeClaim: {claimName: visits} # with the access mode ReadWriteMany
         - name: cache # It lives as long as the pod. Filling an emptyDir instead would make the node evict pods.

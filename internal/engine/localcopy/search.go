@@ -78,7 +78,7 @@ func (s *Search) ByListing(ctx context.Context) (int64, error) {
 // when a checkpoint is due, and any other id when a checkpoint is overdue or the leader has deleted the last one.
 func (s *Search) ByName(ctx context.Context) (int64, error) {
 	if _, isDirectory := s.blobs.(*file.Blobs); isDirectory {
-		// A listing is free here, and a client of NFS remembers for up to 60 s that a name was missing.
+		// A listing is free here, and finds any id at once.
 		return s.ByListing(ctx)
 	}
 	due := s.isDue()

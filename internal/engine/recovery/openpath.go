@@ -28,7 +28,7 @@ func OpenLocal(path string) (blobs storage.Blobs, dir string, err error) {
 		abs = filepath.Dir(abs)
 	}
 	// ENOTDIR means that a parent directory has been replaced by a file.
-	if _, err := os.Stat(abs); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+	if _, err := file.Stat(abs); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, "", fmt.Errorf("%w: %s does not exist (%w)", snapshot.ErrNotSnapshot, abs, storage.ErrNotFound)
 	} else if err != nil {
 		return nil, "", err

@@ -6,6 +6,8 @@
 // files, but never a partial blob under its name. RemoveStale deletes the stray files. Windows
 // cannot sync a directory, so there a power loss can undo the most recent writes and deletions.
 //
+// A read reports a blob as missing only after it has ruled out that NFS has answered from its cache.
+//
 // LockDir keeps two processes from using the same directory.
 package file
 
@@ -234,7 +236,7 @@ func (b *Blobs) Get(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := os.ReadFile(file)
+	data, err := b.sys.readFileCurrent(file)
 	if err != nil {
 		return nil, notFound(file, err)
 	}
@@ -247,7 +249,7 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(file)
+	f, err := b.sys.openCurrent(file)
 	if err != nil {
 		return nil, notFound(file, err)
 	}
@@ -285,7 +287,7 @@ func (b *Blobs) Stat(ctx context.Context, name string) (size int64, written time
 	if err != nil {
 		return 0, time.Time{}, err
 	}
-	info, err := os.Stat(file)
+	info, err := b.sys.statCurrent(file)
 	if err != nil {
 		return 0, time.Time{}, notFound(file, err)
 	}
@@ -312,7 +314,7 @@ func (b *Blobs) ListDated(ctx context.Context, prefix string, fn func(name strin
 }
 
 func (b *Blobs) list(ctx context.Context, dir string, fn func(name string, size int64, written time.Time) error) error {
-	entries, err := os.ReadDir(filepath.Join(b.dir, filepath.FromSlash(dir)))
+	entries, err := b.sys.readDirCurrent(filepath.Join(b.dir, filepath.FromSlash(dir)))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil // nothing there, or removed meanwhile
 	}

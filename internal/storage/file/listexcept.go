@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,7 +20,7 @@ func (b *Blobs) ListExcept(ctx context.Context, dir, skip string, fn func(name s
 	if err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(path)
+	entries, err := b.sys.readDirCurrent(path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil
 	}

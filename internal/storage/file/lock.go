@@ -94,7 +94,7 @@ func (b *Blobs) Holder(name string) (holder string, held bool, err error) {
 // but the system has no file locks, the error wraps errors.ErrUnsupported. CheckLock writes nothing.
 func (b *Blobs) CheckLock(name string) error {
 	dir := filepath.Join(b.dir, filepath.FromSlash(name))
-	f, err := os.Open(filepath.Join(dir, LockName))
+	f, err := b.sys.openCurrent(filepath.Join(dir, LockName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -20,6 +20,12 @@ type system struct {
 	// maps the call to a byte-range lock, so an exclusive lock needs a file that is
 	// open for writing and a shared lock needs a file that is open for reading.
 	tryLock func(*os.File, lockMode) error
+	// The remaining calls are those of package os. NFS may answer them from its
+	// cache of missing names, so callers go through confirmAbsence.
+	open     func(string) (*os.File, error)
+	readFile func(string) ([]byte, error)
+	readDir  func(string) ([]fs.DirEntry, error)
+	stat     func(string) (fs.FileInfo, error)
 }
 
 type lockMode int
@@ -30,7 +36,10 @@ const (
 )
 
 func hostSystem() system {
-	return system{sync: (*os.File).Sync, syncsDirs: runtime.GOOS != "windows", tryLock: tryLock}
+	return system{
+		sync: (*os.File).Sync, syncsDirs: runtime.GOOS != "windows", tryLock: tryLock,
+		open: os.Open, readFile: os.ReadFile, readDir: os.ReadDir, stat: os.Stat,
+	}
 }
 
 // syncDir makes the entries of dir durable, where the system can do so.
