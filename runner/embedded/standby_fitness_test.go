@@ -48,6 +48,8 @@ type version struct {
 	suffix, sinkSuffix string
 	copyDir            string
 	faults             []storagetest.Fault
+	// build, unless it is nil, replaces the job.
+	build func(*stream.Job)
 }
 
 var renamed = version{suffix: "-2"}
@@ -83,6 +85,9 @@ func (r *rollout) start(v version) *pod {
 		in := jobtest.Splits(j, "in", 0, script(records("a", "b"), hold(p.gate)))
 		counts := stream.Process(stream.KeyBy(in, itself), "count"+v.suffix, newCounter)
 		stream.To(counts, "out"+v.sinkSuffix, collect.NewExactlyOnce[string]())
+	}
+	if v.build != nil {
+		build = v.build
 	}
 	p.run = launchAdjusted(r.T, r.dir, v.Options, build, func(j *embedded.Job) { j.SetLocalCopyDir(v.copyDir) })
 	return p

@@ -21,6 +21,7 @@ func refuseNewer(g *graph.Graph, m *snapshot.Metadata, o worker.RestoreOptions) 
 	if !m.IsNewer() {
 		return nil
 	}
+	o.NoteProvisional()            // That release may use a new encoding only when its state calls for it.
 	o.AllowNonRestoredState = true // Dropped then names the unknown states.
 	r, err := worker.NewRestored(m, g, o)
 	var parts []string

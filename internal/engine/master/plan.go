@@ -149,7 +149,20 @@ func checkOperator(r *worker.Restored, n *graph.Node) error {
 	if !ok {
 		return nil
 	}
-	return worker.Guard(func() error { return c.CheckRestore(r.Operator(n.ID)) })
+	op := r.Operator(n.ID)
+	err := worker.Guard(func() error { return c.CheckRestore(op) })
+	// Unlike other operators, a source decodes its stored values, and those differ in each checkpoint.
+	if source, ok := n.Body.(stage.SourceFactory); ok && (err != nil || changesEnumerator(source, op)) {
+		r.NoteProvisional()
+	}
+	return err
+}
+
+// changesEnumerator reports whether a source may be unable to read some states of the enumerator that has written op.
+// The connectors of Weir read all their earlier versions.
+func changesEnumerator(source stage.SourceFactory, op *snapshot.Operator) bool {
+	own := source.EnumeratorFormat()
+	return op.EnumeratorFormat != nil && *op.EnumeratorFormat != own && !snapshot.IsBuiltIn(own)
 }
 
 // restoreNotes describes how stored state is converted, and which results are incomplete.

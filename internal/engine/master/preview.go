@@ -25,8 +25,10 @@ func (m *Master) Preview(ctx context.Context) (*recovery.Outlook, error) {
 	if outlook.Snapshot == nil {
 		return outlook, nil
 	}
+	options := m.cfg.Plan
+	options.OnProvisional = func() { outlook.Provisional = true }
 	err = worker.Guard(func() error {
-		_, _, err := Plan(m.cfg.Graph, outlook.Snapshot, m.cfg.Plan, slog.New(slog.DiscardHandler))
+		_, _, err := Plan(m.cfg.Graph, outlook.Snapshot, options, slog.New(slog.DiscardHandler))
 		return err
 	})
 	if err != nil {

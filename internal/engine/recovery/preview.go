@@ -15,6 +15,8 @@ type Outlook struct {
 	Snapshot *snapshot.Metadata
 	// Refusal is why Start would fail even after a running attempt has stopped cleanly, or nil.
 	Refusal error
+	// Provisional is true if a later checkpoint of the same attempt can cause or end a refusal.
+	Provisional bool
 	// Attempt is the newest attempt in the ledger, or 0. Checkpointed is true if a checkpoint of it was read.
 	Attempt      int64
 	Checkpointed bool
@@ -62,12 +64,13 @@ func scanWithoutClaim(ctx context.Context, o StartOptions) (*starter, error) {
 	return s, nil
 }
 
-// predict sets Snapshot and Refusal.
+// predict sets Snapshot, Refusal and Provisional.
 func (s *starter) predict(ctx context.Context, o *Outlook) error {
 	from, err := s.choose(ctx)
 	switch {
 	case err == nil && from.found != nil:
 		o.Snapshot = from.meta
+		o.Provisional = from.explicit // A later checkpoint can delete that snapshot, or make its restore a rollback.
 		return nil
 	case err == nil, errors.Is(err, ErrFinished), s.req.Fresh:
 		return nil
@@ -76,6 +79,7 @@ func (s *starter) predict(ctx context.Context, o *Outlook) error {
 	}
 	if s.req.Path != "" && s.canResume(ctx) { // The refusal then concerns -s.
 		o.Refusal = err
+		o.Provisional = true // The snapshot may yet be written, or a later checkpoint may prove its commits.
 		return nil
 	}
 	// The metadata shows what the job stores, even if the checkpoint's files are gone.
@@ -87,6 +91,7 @@ func (s *starter) predict(ctx context.Context, o *Outlook) error {
 			return nil
 		case errors.Is(c.found.err, snapshot.ErrNewer):
 			o.Refusal = s.refuseNewer(c.ref, c.found.err)
+			o.Provisional = true // Each checkpoint has the lowest version that can describe it.
 			return nil
 		}
 	}

@@ -74,7 +74,11 @@ func commonLayout(op *snapshot.Operator, fields []*entry.Field) []snapshot.State
 // CheckNativeFormat returns an error if a restored operator has LSM files in a newer format, or in a program
 // without that backend. It reads no files.
 func (r *Restored) CheckNativeFormat(operator string) error {
-	for _, s := range r.ops[operator].Subtasks {
+	op := r.ops[operator]
+	if !ondisk.Linked && r.meta.MayUseLSM(op) {
+		r.NoteProvisional() // The backend writes its own files only once the state exceeds its budget.
+	}
+	for _, s := range op.Subtasks {
 		if s.Native == nil {
 			continue
 		}

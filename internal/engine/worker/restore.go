@@ -49,6 +49,8 @@ type Restored struct {
 	// decimalForm is the result of DecimalForm.
 	decimalForm string
 	time        restoredTime
+	// NoteProvisional is that of the RestoreOptions.
+	NoteProvisional func()
 }
 
 // RestoreOptions control how NewRestored matches a snapshot with a job.
@@ -57,6 +59,17 @@ type RestoreOptions struct {
 	AllowNonRestoredState bool
 	// AtLeastOnce is true if the job takes its checkpoints in at-least-once mode.
 	AtLeastOnce bool
+	// OnProvisional, unless it is nil, is called when a check has relied on something in which the checkpoints of
+	// one attempt can differ, whether it has passed or not. Most checks read only what the writer's program fixes,
+	// such as ids and formats. Any other check must call NoteProvisional, or a standby keeps an outdated answer.
+	OnProvisional func()
+}
+
+// NoteProvisional calls OnProvisional, if that is set.
+func (o RestoreOptions) NoteProvisional() {
+	if o.OnProvisional != nil {
+		o.OnProvisional()
+	}
 }
 
 // NewRestored matches the operators of a snapshot with those of the job. It returns an
@@ -68,6 +81,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 	r := &Restored{meta: m, ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
 	r.lists = &listShares{byOperator: map[string][][]snapshot.ListShare{}}
 	r.atLeastOnce = o.AtLeastOnce
+	r.NoteProvisional = o.NoteProvisional
 	r.name = fmt.Sprintf("snapshot %d", m.ID)
 	if m.Job != g.Job {
 		r.name += fmt.Sprintf(" of another job, %s,", m.Job)
@@ -86,7 +100,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 	var errs []error
 	for i := range m.Operators {
 		stored, n := &m.Operators[i], inJob[m.Operators[i].ID]
-		if stored.SplitFormat != nil && (n == nil || n.Role != graph.Source) {
+		if isRemovedSource(stored, n) {
 			r.sourceRemoved = true
 		}
 		op, err := r.claim(stored, n, drop)

@@ -264,6 +264,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 		op.KeyFormat = &k
 		op.States = p.Keyed.States()
 		op.MaxParallelism = s.stage.MaxParallelism
+		op.LSM = s.worker.disk != nil
 	}
 	for _, c := range p.Committables {
 		op.Committables = append(op.Committables, snapshot.Committable{Checkpoint: b.ID, Subtask: t.Subtask, Data: c})

@@ -15,6 +15,9 @@ import (
 // which knows whether they are committed.
 func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snapshot.Operator, error) {
 	const choices = "or start with --allow-non-restored-state, which drops the state permanently"
+	if isRemovedSource(op, n) && !drop {
+		r.NoteProvisional() // Splits come and go, and the state of an enumerator may be empty.
+	}
 	if n == nil || n.Role != graph.Source && readsInput(op) {
 		if !holdsState(op) {
 			return op, nil
@@ -26,6 +29,9 @@ func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snap
 		return nil, nil
 	}
 	if n.Asynchronous && !n.Calls.RetriesLater && op.Kind == n.Kind && len(op.States) > 0 {
+		if !drop {
+			r.NoteProvisional() // Records begin and cease to wait.
+		}
 		if op.HasWaiting() && !drop {
 			return nil, fmt.Errorf("%s holds records that wait for a retry in operator %q, which no longer has the option "+
 				"stream.AsyncRetryLater: keep the option until no record waits, %s", r.name, op.ID, choices)
@@ -54,6 +60,11 @@ func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snap
 		r.dropped = append(r.dropped, fmt.Sprintf("state %q of operator %q", name, op.ID))
 	}
 	return without(op, lost), nil
+}
+
+// isRemovedSource reports whether op was a source, and n, which may be nil, is none.
+func isRemovedSource(op *snapshot.Operator, n *graph.Node) bool {
+	return op.SplitFormat != nil && (n == nil || n.Role != graph.Source)
 }
 
 // holdsState reports whether a stored operator has any state that would be lost without the

@@ -53,7 +53,8 @@ type Config struct {
 }
 
 // Check validates a standby against the newest checkpoint, and again against the first checkpoint of each later
-// attempt. The other checkpoints of an attempt come from the same program, so it does not read them.
+// attempt. The other checkpoints of an attempt come from the same program, so it reads them only if the preview calls
+// its answer provisional, and then at most one in ledgerEvery.
 type Check struct {
 	cfg     Config
 	verdict atomic.Pointer[Verdict]
@@ -64,6 +65,8 @@ type Check struct {
 	outlook *recovery.Outlook
 	// complete is true once a checkpoint of the newest attempt has been checked.
 	complete bool
+	// provisionalAttempt is the last attempt that had a checkpoint with a provisional answer, or 0.
+	provisionalAttempt int64
 	// reported is the attempt for which a refusal was last logged.
 	reported int64
 }
@@ -115,7 +118,8 @@ func (c *Check) pause() time.Duration {
 	return c.search.Poll()
 }
 
-// round previews the start if the ledger has changed, or if the newest attempt has taken its first checkpoint.
+// round previews the start if the ledger has changed, or if the newest attempt has taken a checkpoint that can change
+// the verdict.
 func (c *Check) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, roundLimit)
 	defer cancel()
@@ -127,7 +131,7 @@ func (c *Check) round(ctx context.Context) error {
 		return err
 	case outdated:
 		return c.previewListed(ctx)
-	case c.complete:
+	case c.complete && !c.isProvisional():
 		return nil
 	}
 	newest, err := c.search.ByName(ctx)
@@ -137,9 +141,15 @@ func (c *Check) round(ctx context.Context) error {
 	if err := c.preview(ctx, newest); err != nil {
 		return err
 	}
-	// A checkpoint in a newer format does not show its attempt, and each further one would cost a preview.
+	// A checkpoint in a newer format does not show its attempt, and each further poll would cost a preview.
 	c.complete = c.complete || c.outlook.Refusal != nil
 	return nil
+}
+
+// isProvisional reports whether a later checkpoint of the newest attempt can change the verdict. That lasts for the
+// whole attempt: a source that has failed on one split can pass with the next checkpoint, and then fail again.
+func (c *Check) isProvisional() bool {
+	return c.outlook.Provisional || c.outlook.Attempt == c.provisionalAttempt
 }
 
 func (c *Check) previewListed(ctx context.Context) error {
@@ -169,6 +179,9 @@ func (c *Check) preview(ctx context.Context, newest int64) error {
 	}
 	c.outlook = outlook
 	c.complete = outlook.Checkpointed
+	if outlook.Checkpointed && outlook.Provisional {
+		c.provisionalAttempt = outlook.Attempt
+	}
 	if outlook.Refusal != nil {
 		c.refuse(outlook.Refusal, outlook.Attempt)
 		return nil //nolint:nilerr // A refusal is the result of the check, and not its failure.
@@ -179,7 +192,7 @@ func (c *Check) preview(ctx context.Context, newest int64) error {
 	return nil
 }
 
-// refuse sets the verdict, and logs it once for each attempt of the leader.
+// refuse sets the verdict. It logs a refusal when that begins, and again for each later attempt of the leader.
 func (c *Check) refuse(cause error, attempt int64) {
 	const refusal = "this standby would fail if it took over"
 	reason := redact.Message(cause.Error())

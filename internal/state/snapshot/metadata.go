@@ -108,6 +108,9 @@ type Operator struct {
 	KeyFormat *codec.Format `json:"key_format,omitempty"`
 	// States lists the keyed states with their formats.
 	States []State `json:"states,omitempty"`
+	// LSM is true if the writer has kept the keyed states in the lsm backend, whether or not a subtask has Native. It
+	// is false in snapshots up to 19700012, so readers call Metadata.MayUseLSM.
+	LSM bool `json:"lsm,omitempty"`
 	// JSONMembers describes the values of each state that is stored as JSON; see schema.JSONMembers.
 	JSONMembers map[string][]string `json:"json_members,omitempty"`
 	// Revision identifies the functions that have computed the state of an operator of a derived table. It is

@@ -14,6 +14,14 @@ const Release = 9
 // IsNewer reports whether a later release has written the snapshot. This release may still be able to restore it.
 func (m *Metadata) IsNewer() bool { return m.Release > Release }
 
+// firstWithLSM is the first release that writes Operator.LSM.
+const firstWithLSM = 9
+
+// MayUseLSM reports whether the writer of the snapshot may store the keyed state of op as lsm files.
+func (m *Metadata) MayUseLSM(op *Operator) bool {
+	return len(op.States) > 0 && (op.LSM || m.Release < firstWithLSM)
+}
+
 // IsBuiltIn reports whether a format, or the handle of a two-phase sink in it, belongs to a connector of Weir.
 func IsBuiltIn(f codec.Format) bool {
 	return strings.HasPrefix(f.ID[strings.LastIndexByte(f.ID, '+')+1:], "weir.")

@@ -6,12 +6,15 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/engine/master"
+	stored "github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
@@ -86,6 +89,38 @@ func TestStandbyRefusesLSMFiles(t *testing.T) {
 		t.Errorf("the standby has changed the files in %s", dir)
 	}
 	expect.NoError(t, unlock())
+}
+
+// The state is small, so neither snapshot has lsm files. A standby must keep checking only where they can appear.
+func TestAnswerIsProvisionalWhileTheLeaderMayWriteLSMFiles(t *testing.T) {
+	j := stream.NewJob("job")
+	keyed := stream.KeyBy(numbers(j), func(n int64) int64 { return n })
+	stream.Print(stream.Reduce(keyed, "sum", func(a, b int64) int64 { return a + b }), "sums")
+	g, err := j.Build()
+	expect.NoError(t, err)
+	isProvisional := func(m *stored.Metadata) (provisional bool) {
+		o := master.PlanOptions{Parallelism: 1}
+		o.AllowNonRestoredState = true // The source has another id.
+		o.OnProvisional = func() { provisional = true }
+		_, _, err := master.Plan(g, m, o, slog.New(slog.DiscardHandler))
+		expect.NoError(t, err)
+		return provisional
+	}
+	for backend, want := range map[string]bool{"heap": false, "lsm": true} {
+		dir := t.TempDir()
+		firstCount(t, fullJob, dir, "--state-backend="+backend, "-D", "state.backend.lsm.dir="+t.TempDir())
+		found, err := filepath.Glob(filepath.Join(dir, "job", "chk-*"))
+		expect.NoError(t, err)
+		m, err := stored.Load(t.Context(), file.New(filepath.Join(dir, "job")), filepath.Base(found[0]))
+		expect.NoError(t, err)
+		if got := isProvisional(m); got != want {
+			t.Errorf("%s: the answer is provisional: %t, want %t", backend, got, want)
+		}
+		m.Release = 8 // It did not record the backend.
+		if !isProvisional(m) {
+			t.Errorf("%s: the answer for an earlier release is final", backend)
+		}
+	}
 }
 
 func TestJobThatNeedsNoLSMFilesStarts(t *testing.T) {
