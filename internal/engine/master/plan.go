@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
@@ -152,17 +153,20 @@ func checkOperator(r *worker.Restored, n *graph.Node) error {
 	op := r.Operator(n.ID)
 	err := worker.Guard(func() error { return c.CheckRestore(op) })
 	// Unlike other operators, a source decodes its stored values, and those differ in each checkpoint.
-	if source, ok := n.Body.(stage.SourceFactory); ok && (err != nil || changesEnumerator(source, op)) {
+	if source, ok := n.Body.(stage.SourceFactory); ok && (err != nil || changesFormats(source, op)) {
 		r.NoteProvisional()
 	}
 	return err
 }
 
-// changesEnumerator reports whether a source may be unable to read some states of the enumerator that has written op.
-// The connectors of Weir read all their earlier versions.
-func changesEnumerator(source stage.SourceFactory, op *snapshot.Operator) bool {
-	own := source.EnumeratorFormat()
-	return op.EnumeratorFormat != nil && *op.EnumeratorFormat != own && !snapshot.IsBuiltIn(own)
+// changesFormats reports whether a source may be unable to read some splits or enumerator states of the source that has
+// written op.
+func changesFormats(source stage.SourceFactory, op *snapshot.Operator) bool {
+	changes := func(stored *codec.Format, own codec.Format) bool {
+		// The connectors of Weir read all their earlier versions.
+		return stored != nil && *stored != own && !snapshot.IsBuiltIn(own)
+	}
+	return changes(op.EnumeratorFormat, source.EnumeratorFormat()) || changes(op.SplitFormat, source.SplitFormat())
 }
 
 // restoreNotes describes how stored state is converted, and which results are incomplete.

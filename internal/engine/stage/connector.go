@@ -25,6 +25,7 @@ type SourceFactory interface {
 	Factory
 	Bounded() bool
 	EnumeratorFormat() codec.Format
+	SplitFormat() codec.Format
 	// ReassignSplits reports whether restored splits go back to the enumerator instead of to the
 	// readers.
 	ReassignSplits() bool

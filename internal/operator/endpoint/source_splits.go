@@ -19,6 +19,7 @@ import (
 type splitSource interface {
 	stage.SplitDescriber
 	EnumeratorFormat() codec.Format
+	SplitFormat() codec.Format
 	NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error)
 	// decimalFields is graph.Decimals.Fields.
 	decimalFields() []string
@@ -40,6 +41,7 @@ type enumeration[S connector.Split, E any] struct {
 }
 
 func (b *enumeration[S, E]) EnumeratorFormat() codec.Format { return b.src.EnumeratorCodec().Format() }
+func (b *enumeration[S, E]) SplitFormat() codec.Format      { return b.src.SplitCodec().Format() }
 
 func (b *enumeration[S, E]) decimalFields() []string {
 	if c, ok := b.src.SplitCodec().(interface{ DecimalFields() []string }); ok {

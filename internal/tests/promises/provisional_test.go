@@ -38,6 +38,9 @@ func TestRestoreCheckReportsAProvisionalAnswer(t *testing.T) {
 		"an unreadable split": {func(m *snapshot.Metadata) {
 			operator(m, "in").Subtasks[0].Splits = [][]byte{{0xff}}
 		}, true, true},
+		"another version of the splits": {func(m *snapshot.Metadata) {
+			operator(m, "in").SplitFormat.Version++
+		}, false, true},
 		"another version of the enumerator": {func(m *snapshot.Metadata) {
 			operator(m, "in").EnumeratorFormat.Version++
 		}, false, true},
