@@ -34,7 +34,9 @@ type enumerator[T any] struct {
 	late map[int][]Split
 	// kept holds the ids of the current source's splits that stay with the reader that got them
 	// after a restore.
-	kept      map[string]bool
+	kept map[string]bool
+	// greeted has the readers that have yet to answer helloEvent, each with the end of its DelayFirstSplits.
+	greeted   map[int]func() error
 	turn      int // round-robin counter for distributing restored splits
 	switching bool
 }
@@ -84,7 +86,21 @@ func (e *enumerator[T]) AddReader(subtask int) error {
 	delete(e.joined, subtask)
 	delete(e.finished, subtask)
 	delete(e.member.noMoreSent, subtask)
+	// The reader gets its restored splits only after its answer, and would have discarded their watermarks by then.
+	if e.greeted[subtask] == nil {
+		e.greeted[subtask] = jobcontext.From(e.ctx.Context()).DelayFirstSplits()
+	}
 	return e.ctx.SendEvent(subtask, helloEvent{})
+}
+
+// welcome handles readyEvent.
+func (e *enumerator[T]) welcome(subtask, lowest int) error {
+	done := e.greeted[subtask]
+	delete(e.greeted, subtask)
+	if err := e.lead(subtask, lowest); err != nil || done == nil {
+		return err
+	}
+	return done()
 }
 
 // HandleSplitRequest is never called, because members send requestEvent instead.
@@ -137,7 +153,7 @@ func (e *enumerator[T]) HandleSourceEvent(subtask int, event any) error {
 	current := e.state.Member
 	switch ev := event.(type) {
 	case readyEvent:
-		return e.lead(subtask, ev.lowest)
+		return e.welcome(subtask, ev.lowest)
 	case finishedEvent:
 		if ev.member < current {
 			return e.lead(subtask, ev.lowest)

@@ -157,6 +157,7 @@ func (s *Source[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restor
 	e := &enumerator[T]{
 		source: s, ctx: ctx, state: Enumeration{Positions: make([][]byte, 1)},
 		joined: map[int]bool{}, finished: map[int]bool{}, late: map[int][]Split{}, kept: map[string]bool{},
+		greeted: map[int]func() error{},
 	}
 	if restored == nil {
 		return e, nil

@@ -83,6 +83,10 @@ type ForEnumerator struct {
 	// These functions do nothing in any other context.
 	RequestCheckpoint, DeclareAcknowledgments func()
 	LimitFailures                             func(*FailureLimit)
+	// DelayFirstSplits keeps the readers from applying their restored watermarks until done is called, once. It is for
+	// an enumerator that needs an answer of a reader before it assigns the restored splits. Both functions must be called
+	// on the enumerator's goroutine. They do nothing in any other context.
+	DelayFirstSplits func() (done func() error)
 }
 
 type key struct{}
@@ -116,6 +120,7 @@ var outsideJob = Values{
 		RequestCheckpoint:      func() {},
 		DeclareAcknowledgments: func() {},
 		LimitFailures:          func(*FailureLimit) {},
+		DelayFirstSplits:       func() func() error { return func() error { return nil } },
 	},
 	ForReader: ForReader{
 		DeclareQueue: func(Queue) {},

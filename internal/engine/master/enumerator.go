@@ -144,6 +144,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		}
 		v.RequestCheckpoint, v.DeclareAcknowledgments = e.checkpoint, e.declareAcknowledgments
 		v.LimitFailures = e.failureLimit.Store
+		v.DelayFirstSplits = e.delayFirstSplits
 	})
 	defer func() {
 		cancel()

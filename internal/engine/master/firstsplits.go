@@ -3,15 +3,15 @@ package master
 import "github.com/weirstream/weir/internal/engine/stage"
 
 // A restored watermark must wait for the splits that were added while the job was down, or their records would be
-// late. An enumerator looks for them when it starts, either at once or in calls of CallAsync without a delay. This
-// file tells the readers when that is done.
+// late. An enumerator looks for them when it starts, either at once or in calls of CallAsync without a delay. A hybrid
+// source also waits for an answer of each reader. This file tells the readers when all that is done.
 
 // firstSplits belongs to the enumerator's goroutine.
 type firstSplits struct {
 	// started is true once the enumerator has started and knows all readers.
 	started bool
-	// calls counts the calls of that start whose first result has not been handled.
-	calls int
+	// delays counts the calls of that start whose first result has not been handled, and the other delays.
+	delays int
 	// waiting lists the subtasks whose readers have watermarks to restore.
 	waiting []int
 }
@@ -21,7 +21,7 @@ func (e *enumerator) awaitFirstResult(handle func(any, error) error) func(any, e
 	if e.first.started {
 		return handle
 	}
-	e.first.calls++
+	done := e.delayFirstSplits()
 	handled := false
 	return func(result any, err error) error {
 		err = handle(result, err)
@@ -29,14 +29,22 @@ func (e *enumerator) awaitFirstResult(handle func(any, error) error) func(any, e
 			return err
 		}
 		handled = true
-		e.first.calls--
+		return done()
+	}
+}
+
+// delayFirstSplits implements jobcontext.Values.DelayFirstSplits.
+func (e *enumerator) delayFirstSplits() (done func() error) {
+	e.first.delays++
+	return func() error {
+		e.first.delays--
 		return e.announceFirstSplits()
 	}
 }
 
-// announceFirstSplits sends stage.SourceEvent.FirstSplitsAssigned to the waiting readers, unless a call remains.
+// announceFirstSplits sends stage.SourceEvent.FirstSplitsAssigned to the waiting readers, unless a delay remains.
 func (e *enumerator) announceFirstSplits() error {
-	if e.first.calls > 0 {
+	if e.first.delays > 0 {
 		return nil
 	}
 	for _, subtask := range e.first.waiting {

@@ -127,6 +127,9 @@ func (r *Restored) resumedWatermark(origins []*graph.Node) int64 {
 		for _, s := range op.Subtasks {
 			if s.EventTime != nil && s.EventTime.Strategy == n.StrategyID {
 				splits = append(splits, s.EventTime.Splits...)
+				for _, u := range s.EventTime.Unassigned {
+					splits = append(splits, u.Split)
+				}
 			} else if !s.Ended {
 				return math.MinInt64
 			}

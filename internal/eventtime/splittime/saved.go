@@ -8,6 +8,8 @@ type Saved struct {
 	Strategy string `json:"strategy"`
 	// Splits omits the splits that neither have a watermark nor are idle.
 	Splits []Split `json:"splits,omitempty"`
+	// Unassigned has the restored times of the splits that the enumerator has yet to give back to a reader.
+	Unassigned []Unassigned `json:"unassigned,omitempty"`
 	// Finished is nil if a source subtask has nothing to store beyond its splits, and for an assigner.
 	Finished *Finished `json:"finished,omitempty"`
 	// Delay is how far the watermark of an assigner trails the times of its input, in milliseconds, or 0 if it is unknown.
@@ -43,6 +45,13 @@ type Split struct {
 	// QuietSince is the wall clock in milliseconds since which the split has had no records. It is 0 unless
 	// SaveQuiet has set it.
 	QuietSince int64 `json:"quiet_since,omitempty"`
+}
+
+// Unassigned is the event time of a split that no reader has.
+type Unassigned struct {
+	Split
+	// Position describes where the split must begin for the time to hold.
+	Position string `json:"position"`
 }
 
 // Combine returns the watermark that follows from saved splits: the lowest of the active splits or, if all are idle,

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -20,6 +21,9 @@ type restoredTime struct {
 	// positions has each stored split, both encoded and as describePosition returns it. It is nil if the source has no
 	// positions, and once settled is true.
 	positions map[string]bool
+	// returned has the times of the splits that went back to the enumerator. Subtask 0 stores them until it is settled,
+	// or a snapshot during a slow start would lose them.
+	returned []splittime.Unassigned
 	// claimed has the times of the subtask's own splits, until they take effect.
 	claimed map[string]splittime.Split
 	// resumed has the subtask's splits that have a restored time. The value is the watermark until the split's first
@@ -41,6 +45,7 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
 	r.resumed = map[string]int64{}
 	finished := make([]*splittime.Finished, len(from.Source.Subtasks))
+	var unassigned []splittime.Unassigned
 	for i, s := range from.Source.Subtasks {
 		if why := whyDiscarded(from, &s, strategy); why != "" {
 			r.lost = why
@@ -48,30 +53,58 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 		}
 		for _, t := range notAhead(s.EventTime.Splits, o.Context.Now()) {
 			r.unclaimed[t.ID] = t
-			r.highest = max(r.highest, t.Watermark)
 		}
+		unassigned = append(unassigned, s.EventTime.Unassigned...)
 		finished[i] = s.EventTime.Finished
 		if f := finished[i]; f != nil {
 			r.highest = max(r.highest, f.Watermark)
 		}
 	}
 	o.restoreFinished(finished)
-	r.highest = max(r.highest, o.shared.floor)
-	if len(r.unclaimed) == 0 || from.Source.Acknowledgments != "" {
-		return
+	hasTimes := len(r.unclaimed) > 0 || len(unassigned) > 0
+	if hasTimes && from.Source.Acknowledgments == "" {
+		o.loadPositions(from, unassigned)
 	}
+	r.highest = max(r.highest, o.shared.floor)
+	for _, t := range r.unclaimed {
+		r.highest = max(r.highest, t.Watermark)
+	}
+}
+
+// loadPositions notes the positions at which the restored times hold, and adds the times of unassigned splits.
+func (o *sourceOp) loadPositions(from *stage.Restore, unassigned []splittime.Unassigned) {
+	r := &o.restored
 	r.positions = map[string]bool{}
+	byID := map[string]string{}
 	for _, s := range from.Source.Subtasks {
 		for _, split := range s.Splits {
-			r.positions[string(split)], r.positions[o.describePosition(split)] = true, true
+			id, position, _ := o.factory.DescribeSplit(split) // The split has been decoded before.
+			byID[id] = position
+			r.positions[string(split)] = true
+		}
+	}
+	for _, u := range unassigned {
+		// If another subtask had the split after all, only that subtask knew whether the time still held.
+		if _, assigned := byID[u.ID]; !assigned && u.Watermark <= o.Context.Now() {
+			byID[u.ID] = u.Position
+			r.unclaimed[u.ID] = u.Split
+		}
+	}
+	keepsReturned := o.Context.Subtask == 0 && o.factory.ReassignSplits()
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		r.positions[positionKey(id, byID[id])] = true
+		if t, ok := r.unclaimed[id]; ok && keepsReturned {
+			r.returned = append(r.returned, splittime.Unassigned{Split: t, Position: byID[id]})
 		}
 	}
 }
 
+func positionKey(id, position string) string { return id + "\x00" + position }
+
 // describePosition identifies a position even if the split's encoding varies.
 func (o *sourceOp) describePosition(split []byte) string {
 	id, position, _ := o.factory.DescribeSplit(split) // The split has been decoded before.
-	return id + "\x00" + position
+	return positionKey(id, position)
 }
 
 // claimAssigned is claimTime for a split that has come from the snapshot or from the enumerator.
@@ -126,7 +159,8 @@ func (o *sourceOp) applyTimes() {
 	for _, t := range r.claimed {
 		o.splits.Restore(t)
 	}
-	r.claimed, r.positions, r.settled = nil, nil, true
+	r.claimed, r.positions, r.returned = nil, nil, nil
+	r.settled = true
 }
 
 // saveTimes returns the event time for a snapshot. It includes the restored times that have not taken effect yet.
@@ -147,6 +181,11 @@ func (o *sourceOp) saveTimes() *splittime.Saved {
 		}
 	}
 	saved.Splits = notAhead(saved.Splits, o.Context.Now())
+	for _, u := range o.restored.returned {
+		if _, unclaimed := o.restored.unclaimed[u.ID]; unclaimed {
+			saved.Unassigned = append(saved.Unassigned, u)
+		}
+	}
 	saved.Finished = o.saveFinished()
 	return &saved
 }

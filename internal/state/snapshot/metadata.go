@@ -139,7 +139,9 @@ type Operator struct {
 
 // HasSplitTimes reports whether op, which may be nil, stores the event time of any split.
 func (op *Operator) HasSplitTimes() bool {
-	return op != nil && slices.ContainsFunc(op.Subtasks, func(s Subtask) bool { return s.EventTime != nil && len(s.EventTime.Splits) > 0 })
+	return op != nil && slices.ContainsFunc(op.Subtasks, func(s Subtask) bool {
+		return s.EventTime != nil && len(s.EventTime.Splits)+len(s.EventTime.Unassigned) > 0
+	})
 }
 
 // Acknowledgments says whether a source may have acknowledged records that a snapshot does not hold.
