@@ -28,19 +28,81 @@ func (in *input) noteOvertaking() {
 		if !mayBeIdle && !s.ignored {
 			continue
 		}
+		s.source.branchIgnored = s.source.branchIgnored || in.mayMovePastBranch(s.source)
 		for _, other := range in.splits {
-			if reached := max(other.reached, other.followed); other != s && reached > s.seen.reached {
+			if other != s && other.furthest() > s.seen.reached {
 				s.ignored = true
-				s.source.overtaken[other.source] = max(s.source.overtaken[other.source], reached)
+				s.source.branchIgnored = s.source.datedBack
+				s.source.excuse(other)
 			}
 		}
+	}
+	for _, s := range in.sources {
+		for _, other := range in.splits {
+			if s.branchIgnored && other.source != s {
+				s.excuse(other)
+			}
+		}
+	}
+}
+
+// furthest returns the greatest event time that the split may have given to the job.
+func (s *split) furthest() int64 { return max(s.reached, s.followed) }
+
+// excuse lets the records of a source be late as far as another split has come.
+func (s *source) excuse(by *split) {
+	s.overtaken[by.source] = max(s.overtaken[by.source], by.furthest())
+}
+
+// mayMovePastBranch reports whether another input may overtake the idle branch that dates back the records of a source.
+// It need not pass the source for that. Any move is enough, also the one when a split that is behind falls idle. Neither
+// restored watermarks nor the order in which a scheduled run finishes two backlogs are a move.
+func (in *input) mayMovePastBranch(s *source) bool {
+	mayMove := in.moved || in.fed && !in.level()
+	return s.datedBack && mayMove && !s.inRun
+}
+
+// noteEnd records that an attempt has ended. After a kill, the next may read anything again.
+func (in *input) noteEnd(killed bool) {
+	in.noteOvertaking()
+	in.moved = in.moved || killed
+	for _, s := range in.sources {
+		s.branchIgnored = false
+	}
+}
+
+// noteStart records that an attempt begins.
+func (in *input) noteStart() {
+	unread := func(s *split) bool { return !s.source.ended() && s.progress != s.seen }
+	in.fed = in.moved || slices.ContainsFunc(in.splits, unread)
+	in.noteAsleep(false)
+}
+
+// noteScheduledRun records that a scheduled run begins. No split is idle there before its backlog is read, however
+// slowly its source starts.
+func (in *input) noteScheduledRun() {
+	in.noteStart()
+	for _, s := range in.splits {
+		if s.reached > s.seen.reached && !in.mayBePaused(s.source) {
+			s.source.inRun = true
+			s.seen = progress{s.reached, s.source.opening.end()}
+		}
+	}
+}
+
+// notePaused records that a source is not read before a time, so that its splits are not quiet until then.
+func (s *source) notePaused(until time.Time) {
+	for _, p := range s.splits {
+		p.written, p.seen.written = until, until
 	}
 }
 
 // noteRead records that the job has read all that alignment allows.
 func (in *input) noteRead() {
 	in.noteOvertaking()
+	in.moved = slices.ContainsFunc(in.sources, in.mayBePaused)
 	for _, s := range in.splits {
+		s.source.inRun = false
 		if in.mayBePaused(s.source) {
 			continue
 		}
@@ -132,6 +194,9 @@ func (in *input) floor(s *source) floor {
 func (f floor) behind(op operator, results []record) floor {
 	if f.watermark == watermark.End {
 		return f
+	}
+	if op.hasFewKeys {
+		return floor{}
 	}
 	if op.assigns {
 		var newest int64

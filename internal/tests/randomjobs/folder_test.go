@@ -14,13 +14,21 @@ import (
 
 // folder is a file system in memory. Each write adds a file to its directory "in".
 type folder struct {
+	slow  *slowStart
 	mu    sync.Mutex
 	files fstest.MapFS
 }
 
-func newFolder() *folder { return &folder{files: fstest.MapFS{"in": {Mode: fs.ModeDir}}} }
+func newFolder(slow *slowStart) *folder {
+	return &folder{slow: slow, files: fstest.MapFS{"in": {Mode: fs.ModeDir}}}
+}
 
 func (f *folder) Open(name string) (fs.File, error) {
+	if name == "in" {
+		f.slow.listing.wait()
+	} else {
+		f.slow.opening.wait()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.files.Open(name)

@@ -93,6 +93,8 @@ func (h *clusterHost) runScheduled(s settings) {
 	h.stop(false)
 }
 
+func (*clusterHost) imitatesRuns() bool { return true }
+
 func (h *clusterHost) checkpoint() {
 	h.await(func() bool { return h.host.Request(frame.Checkpoint, "") == nil })
 }

@@ -92,6 +92,8 @@ func (h *embeddedHost) runScheduled(s settings) {
 	h.wait()
 }
 
+func (*embeddedHost) imitatesRuns() bool { return false }
+
 func (h *embeddedHost) checkpoint() {
 	if _, err := h.handle.Checkpoint(h.t.Context()); !errors.Is(err, errPlanned) {
 		expect.NoError(h.t, err)

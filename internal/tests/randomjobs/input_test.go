@@ -27,10 +27,14 @@ type input struct {
 	clock   int64
 	sources []*source
 	splits  []*split
+	// moved is true if a split has got newer records that the job is not known to have read. fed is true if the current
+	// attempt has any records to read.
+	moved, fed bool
 }
 
 type source struct {
 	sourcePlan
+	slowStart
 	// stores has the stores that are not sealed. The first gets the records.
 	stores  []store
 	read    reading
@@ -39,6 +43,11 @@ type source struct {
 	// overtaken has, for each source, the greatest event time that one of its splits has reached while a split of this
 	// source was ignored.
 	overtaken map[*source]int64
+	// inRun is true while a scheduled run reads a backlog of the source.
+	inRun bool
+	// branchIgnored is true if the branch of datedBack may have been overtaken in this attempt. It never catches up,
+	// because the job cannot know how far its times trail those of another source.
+	branchIgnored bool
 }
 
 func (s *source) ended() bool { return len(s.stores) == 0 }
@@ -68,7 +77,7 @@ func newInput(p *plan, timeout time.Duration) *input {
 	in := &input{random: rand.New(rand.NewPCG(p.seed, 2)), disorder: p.disorder, timeout: timeout, clock: origin}
 	for _, planned := range p.sources {
 		s := &source{sourcePlan: planned, overtaken: map[*source]int64{}}
-		s.stores, s.read = s.open(planned.splits)
+		s.stores, s.read = s.open(planned.splits, &s.slowStart)
 		for i := range planned.splits {
 			start := progress{origin, time.Now()}
 			s.splits = append(s.splits, &split{source: s, index: i, progress: start, seen: start})
@@ -95,6 +104,13 @@ func (in *input) some() []*split {
 	return filtered(in.open(), func(*split) bool { return oneIn(in.random, 2) })
 }
 
+// allButOne returns the open splits without one of them.
+func (in *input) allButOne() []*split {
+	open := in.open()
+	i := in.random.IntN(len(open))
+	return slices.Delete(open, i, i+1)
+}
+
 func (in *input) level() bool {
 	return !slices.ContainsFunc(in.open(), func(s *split) bool { return s.reached < in.clock })
 }
@@ -118,6 +134,8 @@ func (in *input) fill(s *split, until int64) {
 		add(at - in.random.Int64N(in.disorder+1))
 	}
 	add(until)
+	in.moved = in.moved || until > s.reached
+	in.fed = true
 	s.progress = progress{until, time.Now()}
 	s.asleep = false
 	s.source.written = append(s.source.written, batch...)

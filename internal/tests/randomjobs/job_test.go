@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
 )
 
 // job is a plan with all that outlives its runs.
@@ -24,6 +25,9 @@ type job struct {
 	stamped atomic.Int64
 	// failAt is the value of stamped at which the job fails, and failures counts how often it has.
 	failAt, failures atomic.Int64
+	// calls delays the stamper of each node, and load the sources that operators load first.
+	calls []delay
+	load  slowStart
 }
 
 type output struct {
@@ -40,6 +44,7 @@ func (sink[T]) InProcess() (string, bool) { return "", false }
 
 func newJob(p *plan, timeout time.Duration) *job {
 	j := &job{plan: p, input: newInput(p, timeout), outputs: make([]output, len(p.nodes))}
+	j.calls = make([]delay, len(p.nodes))
 	for i := range j.outputs {
 		o := &j.outputs[i]
 		o.results.Sink = collect.NewExactlyOnce[record]()
@@ -74,9 +79,12 @@ func (j *job) build(graph *stream.Job) {
 				return s
 			}
 			in := mapped(n.inputs, func(from int) records { return streams[from] })
-			results = n.build(site{graph, id, in, j.outputs[i].rows, divertLate})
+			load := func(values []record) records { return j.loaded(graph, id+"-values", values) }
+			results = n.build(site{graph, id, in, j.outputs[i].rows, divertLate, load})
 		}
-		newStamper := func(*state.Registry) *stamper { return &stamper{job: j, slow: n.slow, seen: map[[2]int64]int{}} }
+		newStamper := func(*state.Registry) *stamper {
+			return &stamper{job: j, slow: n.slow, call: &j.calls[i], seen: map[[2]int64]int{}}
+		}
 		results = stream.ProcessUnkeyed(results, id+"-stamp", newStamper, opts...)
 		if i == len(j.nodes)-1 && i%2 == 1 {
 			stream.KeyedTo(byKey(results), id+"-out", j.outputs[i].results)
@@ -87,6 +95,16 @@ func (j *job) build(graph *stream.Job) {
 	}
 }
 
+// loaded implements site.load. The source ends only if the job must, and can otherwise be slow.
+func (j *job) loaded(graph *stream.Job, id string, values []record) records {
+	if j.finite {
+		return stream.FromSlice(graph, id, values, watermark.NoEventTime[record]())
+	}
+	t := newTopic(1, false, &j.load)
+	t.write(0, values)
+	return stream.From(graph, id, t, watermark.NoEventTime[record]())
+}
+
 func (v record) passedOn() bool { return !v.Surplus }
 
 var errPlanned = errors.New("planned failure")
@@ -95,6 +113,7 @@ var errPlanned = errors.New("planned failure")
 type stamper struct {
 	job  *job
 	slow bool
+	call *delay
 	// seen counts the records of each key and time. Only two go on, or a chain of joins would grow exponentially.
 	seen map[[2]int64]int
 }
@@ -110,6 +129,7 @@ func (s *stamper) Process(c *unkeyedCtx, v record) error {
 		s.job.failures.Add(1)
 		return errPlanned
 	}
+	s.call.wait()
 	v.At = c.Millis()
 	slot := [2]int64{v.Key, v.At}
 	s.seen[slot]++

@@ -16,8 +16,10 @@ import (
 type host interface {
 	// start returns once the job runs. It resumes from the savepoint of the last stop, or else from the newest checkpoint.
 	start(settings)
-	// runScheduled starts the job, and stops it once it has read its backlog.
+	// runScheduled starts the job, and stops it once it has read its backlog. If imitatesRuns is true, the job is a
+	// continuous one, to which the rules of scheduled runs do not apply.
 	runScheduled(settings)
+	imitatesRuns() bool
 	// checkpoint takes a checkpoint, unless a planned failure prevents it.
 	checkpoint()
 	stop(withSavepoint bool)
@@ -52,6 +54,7 @@ type step struct {
 var stepKinds = []stepKind{
 	{name: "round", weight: 2, run: (*life).round},
 	{name: "round with a checkpoint", weight: 1, run: (*life).roundWithCheckpoint},
+	{name: "round with a slow call", weight: 1, run: (*life).roundWithSlowCall},
 	{name: "round of some splits", weight: 4, uneven: true, run: (*life).roundOfSome},
 	{name: "round without waking up first", weight: 2, uneven: true, run: (*life).abruptRound},
 	{name: "quiet", weight: 4, run: (*life).quiet},
@@ -60,6 +63,7 @@ var stepKinds = []stepKind{
 	{name: "kill", weight: 1, starts: true, run: (*life).killAndStart},
 	{name: "stop", weight: 1, starts: true, run: func(l *life, s settings) { l.stopAndStart(s, false) }},
 	{name: "savepoint", weight: 1, starts: true, run: func(l *life, s settings) { l.stopAndStart(s, true) }},
+	{name: "downtime", weight: 1, starts: true, run: (*life).downtime},
 	{name: "scheduled runs", weight: 1, starts: true, scheduled: true, run: (*life).scheduledRuns},
 }
 
@@ -71,6 +75,8 @@ type life struct {
 	random *rand.Rand
 	// phase names the current step for errors.
 	phase string
+	// delays have begun since the last rest.
+	delays []*delay
 }
 
 func live(t *testing.T, j *job, h host) {
@@ -81,6 +87,10 @@ func live(t *testing.T, j *job, h host) {
 			t.Logf("in %s, with the splits at %v, of %v", l.phase, reached, j.plan)
 		}
 	}()
+	l.disturbStart()
+	for _, i := range j.pausedSources() {
+		j.input.sources[i].notePaused(j.load.opening.end())
+	}
 	h.start(j.first)
 	l.rest()
 	for i, s := range j.steps {
@@ -97,6 +107,7 @@ func live(t *testing.T, j *job, h host) {
 
 // rest waits until the job is at rest, and checks the rules of event time.
 func (l *life) rest() {
+	l.awaitDelays()
 	watermarks := l.host.rest()
 	l.input.noteRead()
 	if *showLog {
@@ -138,6 +149,12 @@ func (l *life) roundWithCheckpoint(s settings) {
 	l.round(s)
 	l.moment()
 	l.host.checkpoint()
+}
+
+func (l *life) roundWithSlowCall(s settings) {
+	l.wake()
+	l.slowCall()
+	l.abruptRound(s)
 }
 
 // sometimesRound makes half of the restores follow work in flight, and the others a job at rest or idle.
@@ -186,12 +203,18 @@ func (l *life) killAndStart(s settings) {
 		l.host.checkpoint()
 	}
 	l.host.kill()
+	l.input.noteEnd(true)
 	l.startAgain(s)
+}
+
+func (l *life) stop(withSavepoint bool) {
+	l.host.stop(withSavepoint)
+	l.input.noteEnd(false)
 }
 
 func (l *life) stopAndStart(s settings, withSavepoint bool) {
 	l.sometimesRound(s)
-	l.host.stop(withSavepoint)
+	l.stop(withSavepoint)
 	l.startAgain(s)
 }
 
@@ -200,21 +223,50 @@ func (l *life) startAgain(s settings) {
 	for range pick(l.random, 0, 0, 1, 2) {
 		l.abruptRound(s)
 	}
-	l.input.noteAsleep(false)
+	l.disturbStart()
+	l.input.noteStart()
 	l.host.start(s)
 }
 
-// scheduledRuns has two runs. Some splits may get their part of a round one run later than the others.
+// downtime stops the job for longer than all timeouts, and may write a part of the backlog before that time.
+func (l *life) downtime(s settings) {
+	l.stop(false)
+	if oneIn(l.random, 2) {
+		l.abruptRound(s)
+	}
+	<-time.After(2 * l.input.timeout)
+	l.startAgain(s)
+}
+
+// scheduledRuns has two rounds. Some splits may get their part of the first round one run later than the others, and
+// each run may be followed by one without input.
 func (l *life) scheduledRuns(s settings) {
 	l.wake()
-	l.host.stop(false)
+	l.stop(false)
 	l.input.sealAll()
-	l.input.round(pick(l.random, l.input.open(), l.input.some()))
-	l.host.runScheduled(s)
-	<-time.After(pick(l.random, 0, 0, l.input.timeout))
-	l.abruptRound(s)
-	l.host.runScheduled(s)
+	first := pick(l.random, l.input.open(), l.input.some(), l.input.allButOne())
+	for _, splits := range [][]*split{first, l.input.open()} {
+		l.input.round(splits)
+		for range pick(l.random, 1, 2) {
+			l.scheduledRun(s)
+			<-time.After(pick(l.random, 0, l.input.timeout))
+		}
+	}
 	l.startAgain(s)
+}
+
+func (l *life) scheduledRun(s settings) {
+	l.disturbStart()
+	if l.host.imitatesRuns() {
+		l.input.noteStart()
+	} else {
+		l.input.noteScheduledRun()
+	}
+	l.host.runScheduled(s)
+	l.awaitDelays()
+	l.input.noteRead()
+	l.input.noteEnd(false)
+	expect.NoError(l.t, l.checkLate())
 }
 
 // end lets the job read all its input, and then drains it or lets it finish.
@@ -225,7 +277,8 @@ func (l *life) end() {
 	}
 	l.rest()
 	if l.last != nil {
-		l.host.stop(false)
+		l.stop(false)
+		l.input.noteStart()
 		l.host.start(*l.last)
 	}
 	if l.finite {

@@ -87,3 +87,24 @@ func drawAssign(r *rand.Rand) operator {
 	op.assigns = true
 	return op
 }
+
+// drawDatedBack is like drawAssign, but gives each record an earlier time. Its results are thus late as soon as another
+// input overtakes it. It must read a source, because a branch with few records can be overtaken during a pause.
+func drawDatedBack(r *rand.Rand) operator {
+	const back, bound = 10, 60
+	op := operator{timed: true, single: oneIn(r, 2), delay: back + bound, assigns: true}
+	op.hasFewKeys = !op.single
+	op.about = fmt.Sprint("dated back, few keys ", op.hasFewKeys)
+	var opts []stream.Option
+	if op.single {
+		opts = append(opts, stream.Parallelism(1))
+	}
+	dated := func(v record) time.Time { return time.UnixMilli(v.At - back) }
+	op.build = func(s site) records {
+		all := stream.KeyBy(s.in[0], func(record) int64 { return 0 })
+		sorted := s.divertLate(stream.Process(all, s.id, newHolder(0), opts...))
+		return stream.AssignEventTime(sorted, s.id+"-time", watermark.Bounded(millis(bound), dated))
+	}
+	op.check = holding(-back, nil).check
+	return op
+}

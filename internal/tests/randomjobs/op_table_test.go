@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
-	"github.com/weirstream/weir/watermark"
 )
 
 type row = table.Upsert[int64, record]
@@ -57,24 +56,30 @@ func drawLookup(r *rand.Rand) operator {
 	for key := range int64(keys) {
 		values = append(values, record{ID: 100 + key, Key: key})
 	}
-	op := operator{about: form}
+	atEachStart := oneIn(r, 2)
+	op := operator{about: fmt.Sprint(form, ", at each start ", atEachStart), loadsFirst: true}
 	op.build = func(s site) records {
-		first := s.in[0]
-		second := stream.FromSlice(s.job, s.id+"-values", values, watermark.NoEventTime[record]())
+		first, second := s.in[0], s.load(values)
+		var opts []stream.Option
+		if atEachStart {
+			opts = append(opts, stream.LoadFirstAtEachStart())
+		} else if form != "Enrich" { // It always loads first.
+			opts = append(opts, stream.LoadFirst())
+		}
 		s.in = []records{first, second}
 		switch form {
 		case "LatestJoin":
-			return stream.LatestJoin(s.connected(), s.id, stream.KeepForever, innerPair, stream.LoadFirst())
+			return stream.LatestJoin(s.connected(), s.id, stream.KeepForever, innerPair, opts...)
 		case "LeftLatestJoin":
-			return stream.LeftLatestJoin(s.connected(), s.id, stream.KeepForever, leftPair, stream.LoadFirst())
+			return stream.LeftLatestJoin(s.connected(), s.id, stream.KeepForever, leftPair, opts...)
 		case "Enrich":
-			return table.Enrich(byKey(first), table.Latest(byKey(second), s.id+"-latest"), s.id, leftPair)
+			return table.Enrich(byKey(first), table.Latest(byKey(second), s.id+"-latest"), s.id, leftPair, opts...)
 		case "BroadcastProcess":
 			in := stream.Connect(first, stream.Broadcast(second))
-			return stream.BroadcastProcess(in, s.id, newLookup[stream.NoKey], stream.LoadFirst())
+			return stream.BroadcastProcess(in, s.id, newLookup[stream.NoKey], opts...)
 		}
 		in := stream.Connect(byKey(first), stream.Broadcast(second))
-		return stream.KeyedBroadcastProcess(in, s.id, newLookup[int64], stream.LoadFirst())
+		return stream.KeyedBroadcastProcess(in, s.id, newLookup[int64], opts...)
 	}
 	op.check = func(o outcome) error {
 		want := mapped(o.in[0], func(v record) record {

@@ -60,6 +60,10 @@ type operator struct {
 	delay int64
 	// assigns is true if the operator derives its watermark from the times of its results.
 	assigns bool
+	// hasFewKeys is true if it does so in subtasks that get no records, and that can thus hold event time indefinitely.
+	hasFewKeys bool
+	// loadsFirst is true if the operator pauses the sources of its input while it loads a stream of its own.
+	loadsFirst bool
 }
 
 var lateTags = [2]stream.Tag[record]{stream.NewTag[record]("late-first"), stream.NewTag[record]("late-second")}
@@ -73,6 +77,8 @@ type site struct {
 	rows sink[row]
 	// divertLate reads lateTags of a stream, and returns the stream. A timed operator must call it.
 	divertLate func(records) records
+	// load returns a source without event time that has these records from the start.
+	load func([]record) records
 }
 
 func (s site) connected() stream.Connected[keyed, keyed] {

@@ -16,8 +16,11 @@ type plan struct {
 	// disorder is the out-of-orderness of all splits in milliseconds.
 	disorder int64
 	// finite is true if all sources are bounded. The job then finishes by itself; any other job is drained.
-	finite  bool
-	sources []sourcePlan
+	finite bool
+	// sensitive is true if the plan is made to show whether the order of its inputs at a start matters. Its sources can
+	// fall idle, it has a branch whose results are late if it is overtaken, and it starts often.
+	sensitive bool
+	sources   []sourcePlan
 	// nodes begins with a node for each source. The inputs of a node precede it.
 	nodes []node
 	first settings
@@ -83,21 +86,35 @@ func drawSettings(r *rand.Rand) settings {
 func newPlan(seed uint64) *plan {
 	r := rand.New(rand.NewPCG(seed, 1))
 	p := &plan{seed: seed, disorder: pick[int64](r, 0, 3, 12), finite: oneIn(r, 8), first: drawSettings(r)}
+	p.sensitive = !p.finite && oneIn(r, 3)
 	p.drawSources(r)
 	p.drawOperators(r)
+	if p.sensitive {
+		p.drawBranch(r)
+	}
 	p.drawSteps(r)
 	return p
 }
 
 // drawSources begins with a source that lasts as long as the life, so that the job does not finish early.
 func (p *plan) drawSources(r *rand.Rand) {
-	for i := range pick(r, 1, 2, 2, 3) {
+	n := pick(r, 1, 2, 2, 3)
+	if p.sensitive {
+		n = pick(r, 2, 3, 3)
+	}
+	for i := range n {
 		s := drawSource(r, filtered(sourceKinds, func(k sourceKind) bool {
+			if p.sensitive {
+				return !k.bounded
+			}
 			if i == 0 {
 				return k.bounded == p.finite && !(k.bounded && k.archive)
 			}
 			return k.bounded || !p.finite
 		}))
+		if p.sensitive && !s.has("Idle") && !s.has("FollowWallClock") {
+			s.options = append(s.options, "Idle")
+		}
 		p.sources = append(p.sources, s)
 		about := fmt.Sprint(s.splits, " splits ", s.options)
 		p.nodes = append(p.nodes, node{operator: operator{about: about}, kind: s.name, sources: []int{i}, slow: oneIn(r, 4)})
@@ -125,13 +142,39 @@ func (p *plan) drawOperators(r *rand.Rand) {
 			other := r.IntN(pick(r, len(p.sources), len(p.nodes)))
 			inputs = slices.Insert(inputs, r.IntN(2), other)
 		}
-		var sources []int
-		for _, input := range inputs {
-			sources = append(sources, p.nodes[input].sources...)
-		}
-		slices.Sort(sources)
-		p.nodes = append(p.nodes, node{k.draw(r), k.name, inputs, slices.Compact(sources), oneIn(r, 3)})
+		p.addNode(r, k.name, k.draw(r), inputs...)
 	}
+}
+
+// addNode returns the index of the new node.
+func (p *plan) addNode(r *rand.Rand, kind string, op operator, inputs ...int) int {
+	var sources []int
+	for _, input := range inputs {
+		sources = append(sources, p.nodes[input].sources...)
+	}
+	slices.Sort(sources)
+	p.nodes = append(p.nodes, node{op, kind, inputs, slices.Compact(sources), oneIn(r, 3)})
+	return len(p.nodes) - 1
+}
+
+// drawBranch dates back the records of the first source, and lets them meet the other sources.
+func (p *plan) drawBranch(r *rand.Rand) {
+	p.sources[0].datedBack = true
+	branch, others := p.addNode(r, "assign event time", drawDatedBack(r), 0), 1
+	if len(p.sources) > 2 {
+		others = p.addNode(r, "union", drawUnion(r), 1, 2)
+	}
+	p.addNode(r, "co-process", drawCoProcess(r), branch, others)
+}
+
+// pausedSources returns the indexes of the sources that wait for job.load at the first start. An index can repeat.
+func (p *plan) pausedSources() (sources []int) {
+	for _, n := range p.nodes {
+		if n.loadsFirst && !p.finite {
+			sources = append(sources, n.sources...)
+		}
+	}
+	return sources
 }
 
 // drawSteps keeps the splits level in two lives out of three. Hardly any late record has an excuse there.
@@ -139,6 +182,9 @@ func (p *plan) drawSteps(r *rand.Rand) {
 	level := !oneIn(r, 3)
 	var weighted []stepKind
 	for _, k := range stepKinds {
+		if p.sensitive && k.scheduled {
+			k.weight *= 8
+		}
 		if !(k.uneven && level) && !(k.scheduled && p.finite) {
 			weighted = append(weighted, slices.Repeat([]stepKind{k}, k.weight)...)
 		}

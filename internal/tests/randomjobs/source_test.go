@@ -40,9 +40,11 @@ type sourceKind struct {
 	restless bool
 	// assigned is true if the strategy goes to AssignEventTime, which refuses the options that need splits.
 	assigned bool
-	// open returns the stores in the order in which the source reads them.
-	open func(splits int) ([]store, reading)
+	open     opener
 }
+
+// opener returns the stores in the order in which the source reads them.
+type opener func(splits int, slow *slowStart) ([]store, reading)
 
 var sourceKinds = []sourceKind{
 	{name: "topic", maxSplits: 4, open: openTopic(false)},
@@ -61,23 +63,23 @@ var sourceKinds = []sourceKind{
 	{name: "topic, then bounded topic", maxSplits: 3, bounded: true, open: openTwoTopics(true)},
 }
 
-func openTopic(bounded bool) func(int) ([]store, reading) {
-	return func(splits int) ([]store, reading) {
-		t := newTopic(splits, bounded)
+func openTopic(bounded bool) opener {
+	return func(splits int, slow *slowStart) ([]store, reading) {
+		t := newTopic(splits, bounded, slow)
 		return []store{t}, func(j *stream.Job, id string, times strategy) records { return stream.From(j, id, t, times) }
 	}
 }
 
-func openAssigned(splits int) ([]store, reading) {
-	t := newTopic(splits, false)
+func openAssigned(splits int, slow *slowStart) ([]store, reading) {
+	t := newTopic(splits, false, slow)
 	return []store{t}, func(j *stream.Job, id string, times strategy) records {
 		return stream.AssignEventTime(stream.From(j, id, t), id+"-time", times)
 	}
 }
 
-func openFolder(opts ...file.Option) func(int) ([]store, reading) {
-	return func(int) ([]store, reading) {
-		f := newFolder()
+func openFolder(opts ...file.Option) opener {
+	return func(_ int, slow *slowStart) ([]store, reading) {
+		f := newFolder(slow)
 		return []store{f}, func(j *stream.Job, id string, times strategy) records {
 			return stream.From(j, id, f.source(opts...), times.OrderFiles())
 		}
@@ -85,23 +87,23 @@ func openFolder(opts ...file.Option) func(int) ([]store, reading) {
 }
 
 // openFolderInPathOrder needs no OrderFiles, because one subtask reads the files, whose paths are in the order of time.
-func openFolderInPathOrder(int) ([]store, reading) {
-	f := newFolder()
+func openFolderInPathOrder(_ int, slow *slowStart) ([]store, reading) {
+	f := newFolder(slow)
 	return []store{f}, func(j *stream.Job, id string, times strategy) records {
 		return stream.FromWith(j, id, f.source(file.Watch(discoveryInterval)), []stream.Option{stream.Parallelism(1)}, times)
 	}
 }
 
-func openArchiveThenTopic(splits int) ([]store, reading) {
-	f, t := newFolder(), newTopic(splits, false)
+func openArchiveThenTopic(splits int, slow *slowStart) ([]store, reading) {
+	f, t := newFolder(slow), newTopic(splits, false, slow)
 	return []store{f, t}, func(j *stream.Job, id string, times strategy) records {
 		return stream.From(j, id, hybrid.Then(hybrid.New(f.source()), t), times.OrderFiles())
 	}
 }
 
-func openTwoTopics(bounded bool) func(int) ([]store, reading) {
-	return func(splits int) ([]store, reading) {
-		first, second := newTopic(splits, true), newTopic(splits, bounded)
+func openTwoTopics(bounded bool) opener {
+	return func(splits int, slow *slowStart) ([]store, reading) {
+		first, second := newTopic(splits, true, slow), newTopic(splits, bounded, slow)
 		return []store{first, second}, func(j *stream.Job, id string, times strategy) records {
 			return stream.From(j, id, hybrid.Then(hybrid.New(first), second), times)
 		}
@@ -113,6 +115,8 @@ type sourcePlan struct {
 	sourceKind
 	splits  int
 	options []string
+	// datedBack is true if a branch dates the records of the source back.
+	datedBack bool
 }
 
 func (s sourcePlan) has(option string) bool { return slices.Contains(s.options, option) }

@@ -17,6 +17,7 @@ import (
 // topic is a source that behaves like a topic of Kafka, but needs no socket and thus runs in virtual time.
 type topic struct {
 	bounded bool
+	slow    *slowStart
 
 	mu         sync.Mutex
 	partitions [][]record
@@ -28,8 +29,8 @@ type topic struct {
 // listingTime is how long an enumerator takes to find the partitions. Other sources run ahead meanwhile.
 const listingTime = 20 * ms
 
-func newTopic(partitions int, bounded bool) *topic {
-	return &topic{bounded: bounded, partitions: make([][]record, partitions), readers: map[*topicReader]bool{}}
+func newTopic(partitions int, bounded bool, slow *slowStart) *topic {
+	return &topic{bounded: bounded, slow: slow, partitions: make([][]record, partitions), readers: map[*topicReader]bool{}}
 }
 
 func (t *topic) write(partition int, batch []record) {
@@ -92,6 +93,7 @@ func (e *topicEnumerator) Start() error {
 	}
 	list := func(context.Context) (any, error) {
 		endRound := discovery.Begin()
+		e.topic.slow.listing.wait()
 		<-time.After(listingTime)
 		return endRound, nil
 	}
@@ -146,6 +148,11 @@ type topicReader struct {
 	answered, noMore bool
 }
 
+func (r *topicReader) Start() error {
+	r.topic.slow.opening.wait()
+	return nil
+}
+
 func (r *topicReader) Poll(out *connector.Output[record]) (connector.Status, error) {
 	for i, p := range r.splits {
 		rest, sealed := r.topic.unread(p)
@@ -177,7 +184,7 @@ func (r *topicReader) CaughtUp(split string) (time.Time, bool) {
 			return time.Now(), true
 		}
 	}
-	return time.Time{}, split != ""
+	return time.Time{}, true
 }
 
 func (r *topicReader) InitialBacklog() (n int64, ok bool) {
@@ -218,6 +225,5 @@ func (r *topicReader) Close() error {
 }
 
 func (r *topicReader) Snapshot(int64) ([]position, error) { return slices.Clone(r.splits), nil }
-func (*topicReader) Start() error                         { return nil }
 func (*topicReader) HandleEvent(any) error                { return nil }
 func (*topicReader) CheckpointComplete(int64) error       { return nil }
