@@ -151,6 +151,8 @@ type floor struct {
 	idle bool
 	// delay is the most by which operators hold back the watermark.
 	delay int64
+	// uneven is true if idle subtasks of an assigner may still be at the watermark of an earlier restore.
+	uneven bool
 }
 
 // combine returns the lowest floor of the streams that are not idle, or else of those that are.
@@ -166,7 +168,12 @@ func combine(floors []floor) floor {
 	leader := slices.MinFunc(leaders, func(a, b floor) int { return cmp.Compare(a.watermark, b.watermark) })
 	combined := leader
 	for _, f := range floors { // An idle stream holds a leader that is at most twice its delay ahead.
-		combined.watermark = min(combined.watermark, max(f.watermark, leader.watermark-2*f.delay))
+		held := leader.watermark - 2*f.delay
+		if !f.uneven || len(floors) == 1 {
+			held = max(held, f.watermark)
+		}
+		combined.watermark = min(combined.watermark, held)
+		combined.uneven = combined.uneven || f.uneven
 		combined.delay = max(combined.delay, f.delay)
 	}
 	return combined
@@ -186,6 +193,7 @@ func (in *input) floor(s *source) floor {
 	}))
 	if s.assigned {
 		f.delay = in.disorder
+		f.uneven = true
 	}
 	return f
 }
