@@ -77,7 +77,8 @@ func Brokers(servers ...string) ClientOption {
 //
 // kgo.DialTLSConfig and kgo.SASL replace the TLS and SASL settings of the job's configuration.
 // kgo.ProducerBatchCompression replaces kafka.compression.type, and kgo.ClientID replaces kafka.client.id.
-// kgo.Dialer cannot be combined with TLS from the configuration.
+// kgo.Dialer cannot be combined with TLS from the configuration. kgo.OnRebootstrapRequired replaces the return to
+// the configured servers.
 func Client(opts ...kgo.Opt) ClientOption {
 	return ClientOption{func(c *client.Config) { c.Opts = append(c.Opts, opts...) }}
 }

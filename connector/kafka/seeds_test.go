@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -34,24 +35,22 @@ const balancer = "127.0.0.1:1"
 // once and is counted, so that tests count the waits of 10 s without spending them.
 type switchboard struct {
 	mu sync.Mutex
-	// balanced is the broker behind the address balancer.
-	balanced string
+	// routes has the server behind the address balancer, and behind each address that has passed to another server.
+	routes   map[string]string
 	silent   map[string]bool
 	conns    map[string][]net.Conn
 	timeouts int
 }
 
 func newSwitchboard(c *cluster) *switchboard {
-	return &switchboard{balanced: c.servers[0], silent: map[string]bool{}, conns: map[string][]net.Conn{}}
+	routes := map[string]string{balancer: c.servers[0]}
+	return &switchboard{routes: routes, silent: map[string]bool{}, conns: map[string][]net.Conn{}}
 }
 
 func (s *switchboard) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	target := address
-	if address == balancer {
-		target = s.balanced
-	}
+	target := cmp.Or(s.routes[address], address)
 	if s.silent[address] || s.silent[target] {
 		s.timeouts++
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
@@ -69,17 +68,31 @@ func (s *switchboard) silence(addresses ...string) {
 	defer s.mu.Unlock()
 	for _, address := range addresses {
 		s.silent[address] = true
-		for _, conn := range s.conns[address] {
-			_ = conn.(*net.TCPConn).CloseRead() // The client may have closed it.
-			_ = conn.(*net.TCPConn).CloseWrite()
-		}
+		s.disconnectLocked(address)
+	}
+}
+
+// reroute lets addresses lead to another server, and ends the open connections to them.
+func (s *switchboard) reroute(target string, addresses ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, address := range addresses {
+		s.routes[address] = target
+		s.disconnectLocked(address)
+	}
+}
+
+func (s *switchboard) disconnectLocked(address string) {
+	for _, conn := range s.conns[address] {
+		_ = conn.(*net.TCPConn).CloseRead() // The client may have closed it.
+		_ = conn.(*net.TCPConn).CloseWrite()
 	}
 }
 
 func (s *switchboard) balanceTo(address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.balanced = address
+	s.routes[balancer] = address
 }
 
 func (s *switchboard) counts() (timeouts, toBalancer int) {
@@ -99,10 +112,15 @@ type fanOutJob struct {
 }
 
 func startFanOutJob(c *cluster, servers ...string) *fanOutJob {
+	return startFanOutJobWith(c, nil, servers...)
+}
+
+func startFanOutJobWith(c *cluster, opts []kgo.Opt, servers ...string) *fanOutJob {
 	j := &fanOutJob{cluster: c, switchboard: newSwitchboard(c), in: c.topic(2)}
 	j.outputs = []string{c.topic(2), c.topic(2), c.topic(2)}
 	brokers := Brokers(servers...)
-	network := Client(kgo.Dialer(j.dial), kgo.RetryBackoffFn(func(int) time.Duration { return minPause }))
+	pause := kgo.RetryBackoffFn(func(int) time.Duration { return minPause })
+	network := Client(append(opts, kgo.Dialer(j.dial), pause)...)
 	j.handle = c.startJob(time.Hour, func(job *stream.Job) {
 		in := stream.From(job, "in", Source(j.in, text{}, brokers, network, Group(j.in), DiscoverEvery(100*time.Millisecond)))
 		stream.To(in, "exact", Sink(j.outputs[0], text{}, brokers, network, quick, ExactlyOnce("p")))

@@ -223,7 +223,7 @@ func (s *TopicSink[T]) NewCommitter(ctx connector.CommitterContext) (connector.C
 type committable = twophase.Committable[Transaction]
 
 func (c *sinkConfig) openWriter(ctx connector.SinkContext, e *encoder) (connector.Writer[opaque, committable], error) {
-	c.BeginAttempt()
+	c.BeginAttempt(ctx.Logger())
 	if c.delivery == connector.ExactlyOnce {
 		c.warnIfScheduled(ctx.Context())
 		return twophase.Sink(protocol{c, e}, twophase.Pooled()).NewWriter(ctx)
@@ -238,7 +238,7 @@ func (c *sinkConfig) openCommitter(ctx connector.CommitterContext) (connector.Co
 	if c.delivery != connector.ExactlyOnce {
 		return nil, nil
 	}
-	c.BeginAttempt()
+	c.BeginAttempt(ctx.Logger())
 	return newConfirmingCommitter(ctx, c)
 }
 

@@ -24,6 +24,7 @@ const stallInterval = 500 * time.Millisecond
 // library retries without limit and has no hook for it. So the watch looks at the age of
 // the oldest unacknowledged batch, and takes the cause from the library's hooks and log.
 type stallWatch struct {
+	client.OwnHook
 	config *client.Config
 	chunks *chunkPool
 	// stalled turns the library's debug log on. Only that log has the retriable

@@ -234,7 +234,7 @@ func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], re
 	if c.placeholders != nil && !c.table {
 		return nil, invalid("kafka source: kafka.UnavailableValue applies only to kafka.DebeziumSource and kafka.TableSource; remove it")
 	}
-	c.BeginAttempt()
+	c.BeginAttempt(ctx.Logger())
 	c = c.withJobConfig(ctx.Context())
 	if at, ok := connector.ChooseStart(ctx, c.start.identity(), restored != nil && restored.Started); ok {
 		c.start = Timestamp(at)
@@ -262,7 +262,7 @@ func (c *sourceConfig) openReader(ctx connector.ReaderContext, decode func(conne
 	if c.err != nil {
 		return nil, nil, c.err
 	}
-	c.BeginAttempt()
+	c.BeginAttempt(ctx.Logger())
 	c = c.withJobConfig(ctx.Context())
 	d := decode(ctx)
 	refused, refuse := context.WithCancelCause(context.Background())

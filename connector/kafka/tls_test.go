@@ -67,7 +67,8 @@ func TestDialOptionsInTheCodeWithACAFile(t *testing.T) {
 	ctx, own := withCAFile(t, writeFile(t, pemText("CERTIFICATE", ca.cert.Raw))), ca.client()
 	_, err := Source("t", text{}, Client(kgo.Dialer(new(net.Dialer).DialContext))).config.withJobConfig(ctx).Open()
 	expect.Error(t, err, "Dialer and DialTLSConfig")
-	cl, err := Source("t", text{}, Client(kgo.DialTLSConfig(own))).config.withJobConfig(ctx).Open() // It does not connect.
+	config := Source("t", text{}, Client(kgo.DialTLSConfig(own))).config.withJobConfig(ctx)
+	cl, err := kgo.NewClient(config.Opts...) // Open would hide the settings in a dialer. Neither connects.
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ type logWriter struct {
 }
 
 func openLogWriter(ctx connector.SinkContext, c *sinkConfig, e *encoder, log *writeahead.Sink[*kgo.Record]) (*logWriter, error) {
-	c.BeginAttempt()
+	c.BeginAttempt(ctx.Logger())
 	o, err := newOutput(ctx, c)
 	if err != nil {
 		return nil, err

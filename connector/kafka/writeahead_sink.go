@@ -99,6 +99,6 @@ func (s *WriteAheadSink[T]) NewCommitter(ctx connector.CommitterContext) (connec
 	if err := s.topics.config.check(); err != nil {
 		return nil, err
 	}
-	s.topics.config.BeginAttempt()
+	s.topics.config.BeginAttempt(ctx.Logger())
 	return s.log.NewCommitter(ctx)
 }

@@ -92,7 +92,10 @@ const maxRefusalGrace = 15 * time.Second
 
 // logins records whether any broker has accepted a connection, including its login, and whether any has
 // limited the rate of logins.
-type logins struct{ accepted, limited atomic.Bool }
+type logins struct {
+	OwnHook
+	accepted, limited atomic.Bool
+}
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (l *logins) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
@@ -129,6 +132,7 @@ func (s *refusalSeries) add(grace time.Duration) bool {
 // refusalHook detects brokers that permanently refuse connections. For fetch and produce requests,
 // the client library retries forever without reporting the error.
 type refusalHook struct {
+	OwnHook
 	onPermanent func(error) // may be called more than once
 	grace       func() time.Duration
 

@@ -7,7 +7,6 @@ package client
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"net"
 	"sync"
@@ -38,40 +37,6 @@ func usesLogin(cl *kgo.Client) bool {
 	return len(mechanisms) > 0
 }
 
-// exposesConnections reports whether a hook of the program receives the connections. It may rely on their type, such as
-// *tls.Conn, so they must not be wrapped.
-func (c *Config) exposesConnections() bool {
-	cl, err := c.openAsGiven(nil, nil)
-	if err != nil {
-		return false // The caller's own client reports the error.
-	}
-	defer cl.Close()
-	hooks, _ := cl.OptValue(kgo.WithHooks).([]kgo.Hook)
-	for _, hook := range hooks {
-		switch hook.(type) {
-		case *logins, *member:
-		case kgo.HookBrokerConnect, kgo.HookBrokerDisconnect:
-			return true
-		}
-	}
-	return false
-}
-
-// retryingDialer returns the options for a client that connects as cl does, but retries the logins above the limit.
-func (l *logins) retryingDialer(cl *kgo.Client) []kgo.Opt {
-	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	return []kgo.Opt{
-		kgo.DialTLSConfig(nil), // The function dial includes TLS.
-		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := dial(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return &loginConn{Conn: conn, logins: l}, nil
-		}),
-	}
-}
-
 // loginConn searches the answers to logins. The library passes each request to one call of Write, and sends no other
 // request during a login.
 type loginConn struct {
@@ -84,7 +49,6 @@ type loginConn struct {
 }
 
 func (c *loginConn) Write(request []byte) (int, error) {
-	const keyAt = 4 // A request begins with its size and its key.
 	c.mu.Lock()
 	c.answer = nil
 	if len(request) >= keyAt+2 && kmsg.Key(binary.BigEndian.Uint16(request[keyAt:])) == kmsg.SASLAuthenticate {

@@ -16,14 +16,18 @@ import (
 // member is the hook that reports the answers and failures of one client to its cluster, and passes the seeds that
 // the cluster chooses to that client.
 type member struct {
-	// cluster is nil until join has set client and opened.
+	OwnHook
+	// cluster is nil until join has set client and bootstrapped.
 	cluster atomic.Pointer[cluster]
 	client  *kgo.Client
-	opened  time.Time
 
 	// The cluster's lock guards seeds and connected, which is true once the client has got an answer.
 	seeds     []string
 	connected bool
+	// It also guards bootstrapped, the time at which the client was opened or redirected. redirected is true once a
+	// server has answered REBOOTSTRAP_REQUIRED.
+	bootstrapped time.Time
+	redirected   bool
 
 	// applyMu guards applied, the seeds that the client has.
 	applyMu sync.Mutex
@@ -34,7 +38,7 @@ type member struct {
 // may have replaced Config.Servers.
 func (m *member) join(cs *clusters, cl *kgo.Client) {
 	configured := slices.Clone(cl.OptValue(kgo.SeedBrokers).([]string))
-	m.client, m.opened, m.applied = cl, time.Now(), configured
+	m.client, m.bootstrapped, m.applied = cl, time.Now(), configured
 	c := cs.get(configured)
 	m.cluster.Store(c)
 	c.join(m)
@@ -51,6 +55,14 @@ func (m *member) applySeeds() {
 	}
 	m.applied = seeds
 	_ = m.client.UpdateSeedBrokers(seeds...) // It fails only for a malformed address, and the library has used each.
+}
+
+// rebootstrap is the function of kgo.OnRebootstrapRequired. The library applies the seeds that it returns.
+func (m *member) rebootstrap() ([]string, error) {
+	m.applyMu.Lock()
+	defer m.applyMu.Unlock()
+	m.applied = m.cluster.Load().rebootstrap(m)
+	return m.applied, nil
 }
 
 // OnClientClosed implements kgo.HookClientClosed.

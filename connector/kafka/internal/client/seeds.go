@@ -5,9 +5,13 @@ package client
 // servers are therefore the seeds only while no broker of the cluster is known to answer.
 
 import (
+	"cmp"
+	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,33 +28,43 @@ const (
 type clusters struct {
 	mu        sync.Mutex
 	byServers map[string]*cluster
+	// logger is nil outside a job.
+	logger atomic.Pointer[slog.Logger]
 }
+
+func (cs *clusters) log() *slog.Logger { return cmp.Or(cs.logger.Load(), slog.Default()) }
 
 func (cs *clusters) get(configured []string) *cluster {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	key := strings.Join(configured, ",")
 	if cs.byServers[key] == nil {
-		cs.byServers[key] = newCluster(configured)
+		cs.byServers[key] = newCluster(configured, cs.log)
 	}
 	return cs.byServers[key]
 }
 
 // BeginAttempt makes new clients start from the configured servers again, whose names may have moved to other
-// brokers. Call it when an enumerator, a reader, a writer or a committer is created.
-func (c *Config) BeginAttempt() {
+// brokers. Call it when an enumerator, a reader, a writer or a committer is created. log gets the warnings about
+// addresses that lead to another cluster.
+func (c *Config) BeginAttempt(log *slog.Logger) {
+	c.clusters.logger.Store(log)
 	c.clusters.mu.Lock()
 	defer c.clusters.mu.Unlock()
 	for _, known := range c.clusters.byServers {
-		known.forget()
+		known.beginAttempt()
 	}
 }
 
 // cluster is what the clients of a source or sink have learned about the addresses of their brokers.
 type cluster struct {
 	configured []string
+	log        func() *slog.Logger
 
 	mu sync.Mutex
+	identity
+	// adopted holds the ids that have replaced the attempt's first.
+	adopted map[string]bool
 	// answering and failed hold advertised addresses by the outcome of their last request, the most recent first.
 	answering, failed []string
 	// down holds the configured servers whose last request has failed.
@@ -59,18 +73,46 @@ type cluster struct {
 	members, bootstrapping map[*member]struct{}
 }
 
-func newCluster(configured []string) *cluster {
+func newCluster(configured []string, log func() *slog.Logger) *cluster {
 	return &cluster{
-		configured: configured, down: map[string]bool{},
+		configured: configured, log: log, identity: newIdentity(""), adopted: map[string]bool{}, down: map[string]bool{},
 		members: map[*member]struct{}{}, bootstrapping: map[*member]struct{}{},
 	}
 }
 
-func (c *cluster) forget() {
+func (c *cluster) beginAttempt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.members) == 0 { // Otherwise the attempt has already begun, as in the restart of a region.
+		c.identity = newIdentity("")
+		clear(c.adopted)
+	}
+	c.forgetLocked()
+}
+
+func (c *cluster) forgetLocked() {
 	c.answering, c.failed = nil, nil
-	clear(c.down)
+	c.retryConfiguredLocked()
+}
+
+// retryConfiguredLocked gives the configured servers that have failed another try, unless they lead to another cluster.
+func (c *cluster) retryConfiguredLocked() {
+	maps.DeleteFunc(c.down, func(address string, _ bool) bool { return !c.refused[address] })
+}
+
+// rebootstrap returns the configured servers as the seeds of a member. The brokers that have answered are tried again
+// only if all of those fail, because a job may have outlived its configured servers.
+func (c *cluster) rebootstrap(m *member) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, address := range slices.Backward(c.answering) {
+		c.failed = withFirst(c.failed, address)
+	}
+	c.answering = nil
+	c.retryConfiguredLocked()
+	m.bootstrapped, m.redirected = time.Now(), true
+	c.reseedLocked(m)
+	return m.seeds
 }
 
 // seedsLocked returns the best seeds. Of the answering brokers it returns only the most recent, because a broker
@@ -125,6 +167,9 @@ func (c *cluster) noteAnswer(from *member, address string, advertised bool) (res
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	from.connected = true
+	if c.refused[address] { // The server answers the handshake of each new connection.
+		return nil
+	}
 	delete(c.down, address)
 	if !advertised {
 		return nil
@@ -132,7 +177,9 @@ func (c *cluster) noteAnswer(from *member, address string, advertised bool) (res
 	c.answering = withFirst(c.answering, address)
 	c.failed = without(c.failed, address)
 	for m := range c.bootstrapping {
-		if m == from || time.Since(m.opened) >= bootstrapTime {
+		// The server that has redirected a client may still answer its other requests.
+		hasBootstrapped := m == from && !m.redirected
+		if hasBootstrapped || time.Since(m.bootstrapped) >= bootstrapTime {
 			c.reseedLocked(m)
 			reseeded = append(reseeded, m)
 		}
