@@ -23,14 +23,21 @@ type enumerator struct {
 	added []string
 	// earlier is nil unless the source has no stored position, and an earlier attempt of this process has resolved one.
 	earlier *cursor
+	// startedOver is true if the restored positions do not apply; see startsOver.
+	startedOver bool
+	// unstored is true while the splits of a failed reader return with their first positions. restarting counts the
+	// unfinished calls of restartRegion by subtask.
+	unstored   bool
+	restarting map[int]int
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	e := &enumerator{ctx: ctx, config: c, start: c.start}
-	if restored != nil {
+	e := &enumerator{ctx: ctx, config: c, start: c.start, restarting: map[int]int{}}
+	e.startedOver = restored != nil && e.startsOver(&restored.stored)
+	if restored != nil && !e.startedOver {
 		e.state = restored.stored
 		e.state.Unassigned = slices.Clone(e.state.Unassigned)
 	}
@@ -175,7 +182,7 @@ func (e *enumerator) located(result any, err error) error {
 
 // AddReader gives a reader all its splits in one assignment, which may be empty.
 func (e *enumerator) AddReader(subtask int) error {
-	if len(e.added) > 0 {
+	if len(e.added) > 0 || e.restarting[subtask] > 0 {
 		return nil
 	}
 	var splits []Split
@@ -193,9 +200,17 @@ func (e *enumerator) AddReader(subtask int) error {
 	return e.ctx.NoMoreSplits(subtask)
 }
 
-func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
+func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
+	var filters []string
 	for _, s := range splits {
-		e.state.Unassigned = append(e.state.Unassigned, s.stored)
+		selected := s.stored.Stream == e.config.stream && slices.Contains(e.config.filters, s.stored.Filter)
+		if selected || !e.startedOver {
+			e.state.Unassigned = append(e.state.Unassigned, s.stored)
+			filters = append(filters, s.stored.Filter)
+		}
+	}
+	if e.unstored {
+		e.restartRegion(filters, subtask)
 	}
 	return nil
 }
@@ -206,7 +221,12 @@ func (e *enumerator) Snapshot(int64) (Enumeration, error) {
 	return Enumeration{state}, nil
 }
 
+// CheckpointComplete notes that a failed reader now returns to stored positions.
+func (e *enumerator) CheckpointComplete(int64) error {
+	e.unstored = false
+	return nil
+}
+
 func (*enumerator) HandleSplitRequest(int, string) error { return nil }
 func (*enumerator) HandleSourceEvent(int, any) error     { return nil }
-func (*enumerator) CheckpointComplete(int64) error       { return nil }
 func (*enumerator) Close() error                         { return nil }

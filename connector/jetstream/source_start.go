@@ -3,6 +3,7 @@ package jetstream
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
@@ -24,10 +25,64 @@ func (e *enumerator) resolvedStart() jobcontext.ResolvedStarts {
 func (e *enumerator) keepStart(first cursor) {
 	if e.earlier == nil {
 		e.resolvedStart().Keep(&first)
+	} else {
+		e.warnOfRepeating()
 	}
 	if e.start.moves() {
+		e.unstored = true
 		jobcontext.From(e.ctx.Context()).CheckpointStart()
 	}
+}
+
+// warnOfRepeating is called when the source returns to its first position.
+func (e *enumerator) warnOfRepeating() {
+	if e.start.kind == latest && jobcontext.From(e.ctx.Context()).RestartRule() == jobcontext.KeepStartOrCommitted {
+		e.ctx.Logger().Warn(jobcontext.RepeatedInputWarning)
+	}
+}
+
+// restartRegion applies the job's rule to the splits of a failed reader, which have returned with their first positions.
+// The new reader gets no splits until that is done.
+func (e *enumerator) restartRegion(filters []string, subtask int) {
+	if jobcontext.From(e.ctx.Context()).RestartRule() != jobcontext.ResolveAgain {
+		e.warnOfRepeating()
+		return
+	}
+	e.restarting[subtask]++
+	e.ctx.CallAsync(e.locate, func(result any, err error) error {
+		if err != nil {
+			return err
+		}
+		for i, c := range e.state.Unassigned {
+			if slices.Contains(filters, c.Filter) {
+				renewed := result.(cursor)
+				renewed.Filter = c.Filter
+				e.state.Unassigned[i] = renewed
+			}
+		}
+		e.restarting[subtask]--
+		return e.AddReader(subtask)
+	}, 0, 0)
+}
+
+// startsOver reports whether the source discards its stored positions and applies its start position, and logs that.
+// Otherwise, another stream would be refused, and other filters would be read from the oldest message.
+func (e *enumerator) startsOver(was *enumeration) bool {
+	c, job := e.config, jobcontext.From(e.ctx.Context())
+	if !job.NoProgress || !was.started() {
+		return false
+	}
+	// The checkpoint may have published output for a filter that overlaps a new one. Only Latest does not repeat that.
+	mayOverlap := c.start.kind == latest && job.StartTime == nil
+	selectsStored := slices.ContainsFunc(c.filters, func(f string) bool {
+		return slices.Contains(was.Filters, f) || !mayOverlap && overlapsAny(f, was.Filters)
+	})
+	if was.Stream == c.stream && selectsStored {
+		return false
+	}
+	e.ctx.Logger().Info("the job has only its early checkpoint, and the JetStream source reads none of the filters in it, "+
+		"so it applies its start position", "stream", c.stream)
+	return true
 }
 
 // resolveStart returns the sequence of the start position, which is that of an earlier attempt if there was one. If

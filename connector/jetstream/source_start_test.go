@@ -8,6 +8,7 @@ import (
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -51,4 +52,78 @@ func TestRealRereadingWithoutCheckpointsWarns(t *testing.T) {
 	expect.NoError(t, err)
 	defer run.Close()
 	log.await(t, "reads all messages again at each start")
+}
+
+// startWith starts a source in a job with the given values, and runs it until it has read everything.
+func startWith(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart) (*sourceRun, lines) {
+	t.Helper()
+	ctx, logger, log := monitored(t)
+	job.CheckpointStart = func() {}
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.SourceStart = job })
+	run, err := connectortest.StartSource(s, 1, from, &connectortest.Context{Ctx: ctx, Log: logger})
+	expect.NoError(t, err)
+	t.Cleanup(func() { _ = run.Close() })
+	awaitCaughtUp(t, run, s)
+	return run, log
+}
+
+func TestRealRestartAtLatestWarnsThatItRepeatsItsInput(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	source := f.source(StartAt(Latest()))
+	job := jobcontext.SourceStart{Resolved: jobcontext.NewResolvedStarts(), OnRestart: jobcontext.KeepStartOrCommitted}
+	run, log := startWith(t, source, nil, job)
+	f.Put("s.a", "1")
+	expect.NoError(t, run.FailReader(0))
+	log.await(t, "execution.restart-resolves-start=true")
+	run, log = startWith(t, source, nil, job)
+	log.await(t, "execution.restart-resolves-start=true")
+	wantValues(t, run.Values(), []string{"1"})
+}
+
+func TestRealRegionResolvesLatestAgainOnRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	source := f.source(StartAt(Latest()))
+	run, _ := startWith(t, source, nil, jobcontext.SourceStart{OnRestart: jobcontext.ResolveAgain})
+	f.Put("s.a", "skipped")
+	expect.NoError(t, run.FailReader(0))
+	awaitCaughtUp(t, run, source)
+	f.Put("s.a", "new")
+	expect.NoError(t, run.Count(deadline(t), 1))
+	wantValues(t, run.Values(), []string{"new"})
+}
+
+func TestRealCorrectedSourceAppliesItsStartAfterOnlyAnEarlyCheckpoint(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.Create(natsjs.StreamConfig{Name: "T", Subjects: []string{"t.>"}})
+	f.Put("s.right", "old")
+	onlyEarly, latest := jobcontext.SourceStart{NoProgress: true}, StartAt(Latest())
+	snapshotOf := func(s *StreamSource[string], from *connectortest.SourceSnapshot) *connectortest.SourceSnapshot {
+		run, _ := startWith(t, s, from, onlyEarly)
+		wantValues(t, run.Values(), nil)
+		snapshot, err := run.Snapshot(1)
+		expect.NoError(t, err)
+		return snapshot
+	}
+	wantRead := func(s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart, want ...string) {
+		t.Helper()
+		run, _ := startWith(t, s, from, job)
+		wantValues(t, run.Values(), want)
+	}
+	right := f.source(latest, Subjects("s.right"))
+	wrongFilter := snapshotOf(f.source(latest, Subjects("s.wrong")), nil)
+	wantRead(right, wrongFilter, jobcontext.SourceStart{}, "old")
+	wantRead(f.source(latest, Subjects("s.right", "s.wrong")), wrongFilter, onlyEarly, "old")
+
+	wrongStream := snapshotOf(Source("T", codec.String(), URL(f.url), latest), nil)
+	unfiltered := snapshotOf(f.source(latest), nil)
+	corrected := []*connectortest.SourceSnapshot{
+		snapshotOf(right, wrongFilter), snapshotOf(right, wrongStream), snapshotOf(right, unfiltered),
+	}
+	f.Put("s.right", "new")
+	for _, from := range corrected {
+		wantRead(right, from, onlyEarly, "new")
+	}
 }

@@ -236,6 +236,9 @@ func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], re
 	}
 	c.BeginAttempt(ctx.Logger())
 	c = c.withJobConfig(ctx.Context())
+	if c.startsOver(ctx, restored) {
+		restored = &Enumeration{Known: restored.Known, Unassigned: restored.Unassigned}
+	}
 	if at, ok := connector.ChooseStart(ctx, c.start.identity(), restored != nil && restored.Started); ok {
 		c.start = Timestamp(at)
 	}

@@ -102,9 +102,7 @@ func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	if !ok {
 		return nil
 	}
-	if err := e.AddSplitsBack([]Split{back.split}, subtask); err != nil {
-		return err
-	}
+	e.unassign(back.split)
 	if _, ok := e.successors[back.split.partition()]; !ok {
 		return e.endAssignment(subtask)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // metadataLag is how old the metadata that a discovery sees may be. It covers the
@@ -28,6 +29,8 @@ type discovery struct {
 	truncated []string
 	// expired names the partitions that have lost the start offsets of an earlier attempt.
 	expired []string
+	// repeats is true if the splits have the offsets of an earlier attempt, and the user should be warned of that.
+	repeats bool
 	// done reports a complete discovery to the engine. It is nil if a topic could not be described.
 	done func()
 }
@@ -40,6 +43,7 @@ type discoverer struct {
 	rounds *connector.Discovery
 	// first is nil unless an earlier attempt of this process has resolved the start position.
 	first firstSplits
+	rule  jobcontext.RestartRule
 }
 
 // discoverAtStart repeats discover until all topics exist, up to the StartTimeout.
@@ -84,7 +88,7 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 	})
 	found.found, err = d.splits(ctx, topics, parts, started)
 	if err == nil && !started && d.first != nil {
-		found.expired, err = d.reuseFirst(ctx, found.found)
+		err = d.reuseFirst(ctx, found)
 	}
 	if err == nil && !started && (d.config.start.kind == timestamp || d.config.table) {
 		found.truncated, err = resolver{adm: d.adm}.truncated(ctx, found.found)

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // enumerator discovers partitions and assigns them to readers. Each partition has one owner, which
@@ -35,6 +36,10 @@ type enumerator struct {
 	// successors has the assigned partitions of recreated topics, until their readers return them. Each maps to the
 	// split of the new topic, or to nil if that has fewer partitions.
 	successors map[partition]*Split
+	// renewsReturned is true while the splits of a failed reader return with their first offsets, and need restartRegion.
+	// restarting counts its unfinished calls by subtask.
+	renewsReturned bool
+	restarting     map[int]int
 	// knownMu is held by discover to read known, and by replace, which may run at the same time, to change it.
 	knownMu sync.Mutex
 	// retry reports failed periodic discoveries. failing is true if the last discovery failed.
@@ -45,7 +50,8 @@ type enumerator struct {
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *kgo.Client, restored *Enumeration) *enumerator {
 	e := &enumerator{
 		ctx: ctx, config: c, client: cl,
-		discoverer: discoverer{config: c, adm: kadm.NewClient(cl)},
+		discoverer: discoverer{config: c, adm: kadm.NewClient(cl), rule: jobcontext.From(ctx.Context()).RestartRule()},
+		restarting: map[int]int{},
 		known:      map[partition]Identity{},
 		assigned:   map[partition]bool{},
 		successors: map[partition]*Split{},
@@ -129,6 +135,9 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	if !e.started {
 		e.keepStart(d.found)
+	}
+	if d.repeats {
+		e.ctx.Logger().Warn(jobcontext.RepeatedInputWarning)
 	}
 	if len(d.expired) > 0 {
 		e.ctx.Logger().Warn("kafka has deleted the records at which the job started, so the restart begins at "+
@@ -264,6 +273,9 @@ func (e *enumerator) AddReader(subtask int) error { return e.assignTo(subtask) }
 
 // assignTo assigns a subtask's splits to its reader, and signals the end of a bounded source.
 func (e *enumerator) assignTo(subtask int) error {
+	if e.restarting[subtask] > 0 {
+		return nil
+	}
 	var own []Split
 	// A reader drops all splits of a recreated topic by its name, so it gets new ones only after it has done that.
 	recreated := e.recreatedTopicsOf(subtask)
@@ -311,12 +323,19 @@ func owner(p partition, parallelism int) int {
 }
 
 // AddSplitsBack keeps the splits for the next registration of the subtask.
-func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
+func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
+	e.unassign(splits...)
+	if e.renewsReturned {
+		e.restartRegion(splits, subtask)
+	}
+	return nil
+}
+
+func (e *enumerator) unassign(splits ...Split) {
 	for _, s := range splits {
 		delete(e.assigned, s.partition())
 	}
 	e.unassigned = append(e.unassigned, splits...)
-	return nil
 }
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {
@@ -328,7 +347,13 @@ func (e *enumerator) Snapshot(int64) (Enumeration, error) {
 }
 
 func (e *enumerator) HandleSplitRequest(int, string) error { return nil }
-func (e *enumerator) CheckpointComplete(int64) error       { return nil }
+
+// CheckpointComplete notes that a failed reader now returns to stored offsets. A job without an interval still takes
+// checkpoints on request.
+func (e *enumerator) CheckpointComplete(int64) error {
+	e.renewsReturned = false
+	return nil
+}
 
 func (e *enumerator) Close() error {
 	e.client.Close()

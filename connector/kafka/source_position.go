@@ -48,6 +48,9 @@ func Timestamp(t time.Time) Position { return Position{kind: timestamp, millis: 
 
 // Committed returns the position that a consumer group has committed. The fallback applies to
 // partitions without a committed offset. Without a fallback, such partitions end the job.
+//
+// In a job without a checkpoint interval, a restart takes the group's offsets where they are later than the job's first
+// position. It does not resolve the fallback again.
 func Committed(group string, fallback ...Position) Position {
 	return Position{kind: committed, group: group, fallback: first(fallback)}
 }
@@ -163,21 +166,30 @@ func (r resolver) after(ctx context.Context, millis int64, parts []partition) (m
 }
 
 func (r resolver) committed(ctx context.Context, pos Position, parts []partition) (map[partition]int64, error) {
-	fetched, err := r.adm.FetchOffsets(ctx, pos.group)
+	offsets, err := r.ofGroup(ctx, pos.group, parts)
+	if err != nil {
+		return nil, err
+	}
+	return r.orFallback(ctx, pos, parts, offsets)
+}
+
+// ofGroup returns the offsets that a group has committed for some of the partitions.
+func (r resolver) ofGroup(ctx context.Context, group string, parts []partition) (map[partition]int64, error) {
+	fetched, err := r.adm.FetchOffsets(ctx, group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("offsets of group %s: %w", pos.group, err)
+		return nil, fmt.Errorf("offsets of group %s: %w", group, err)
 	}
 	offsets := make(map[partition]int64, len(parts))
 	for _, p := range parts {
 		o, ok := fetched.Lookup(p.topic, p.number)
 		if ok && o.Err != nil {
-			return nil, fmt.Errorf("offset of group %s for %s: %w", pos.group, p, o.Err)
+			return nil, fmt.Errorf("offset of group %s for %s: %w", group, p, o.Err)
 		}
 		if ok && o.At >= 0 {
 			offsets[p] = o.At
 		}
 	}
-	return r.orFallback(ctx, pos, parts, offsets)
+	return offsets, nil
 }
 
 func (r resolver) specific(ctx context.Context, pos Position, parts []partition) (map[partition]int64, error) {

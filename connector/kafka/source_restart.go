@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/jobcontext"
 )
@@ -37,45 +38,127 @@ func (e *enumerator) keepStart(splits []Split) {
 		e.config.resolvedStart(ctx).Keep(first)
 	}
 	if e.config.start.moves() {
+		e.renewsReturned = e.discoverer.rule != jobcontext.KeepStart
 		jobcontext.From(ctx).CheckpointStart()
 	}
 }
 
-// reuseFirst gives the splits, which begin at their oldest records, the offsets of an earlier attempt. A partition
-// that is new since then stays at its oldest record, as it would have in that attempt.
+// endsAtLatest reports whether the position, or its last fallback, is Latest.
+func (p Position) endsAtLatest() bool {
+	if p.fallback != nil {
+		return p.fallback.endsAtLatest()
+	}
+	return p.kind == latest
+}
+
+// committedOffsets returns the offsets that the group of a Committed position has for some of the partitions. It does
+// not resolve the fallback of that position. It sends no request for another kind of position.
+func (r resolver) committedOffsets(ctx context.Context, pos Position, parts []partition) (map[partition]int64, error) {
+	switch {
+	case pos.kind == committed:
+		return r.ofGroup(ctx, pos.group, parts)
+	case pos.fallback == nil:
+		return map[partition]int64{}, nil
+	}
+	unnamed := slices.DeleteFunc(slices.Clone(parts), func(p partition) bool {
+		_, named := pos.offsets[p.topic][p.number]
+		return named
+	})
+	return r.committedOffsets(ctx, *pos.fallback, unnamed)
+}
+
+// restartOffsets returns the offsets to which the job's rule advances the splits in a restart. It omits the partitions
+// that return to their first offsets.
+func (d discoverer) restartOffsets(ctx context.Context, splits []Split) (offsets map[partition]int64, err error) {
+	r := resolver{d.adm, !d.config.readUncommitted}
+	switch d.rule {
+	case jobcontext.KeepStart:
+	case jobcontext.KeepStartOrCommitted:
+		offsets, err = r.committedOffsets(ctx, d.config.start, partitionsOf(splits))
+	case jobcontext.ResolveAgain:
+		offsets, err = r.resolve(ctx, d.config.start, partitionsOf(splits))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("resolve the start position (%s): %w", d.config.start, err)
+	}
+	return offsets, nil
+}
+
+// repeatsInput reports whether a restart with these restartOffsets deserves jobcontext.RepeatedInputWarning. A program
+// that commits offsets has none for a quiet partition, so one offset shows that it tracks its progress.
+func (d discoverer) repeatsInput(offsets map[partition]int64) bool {
+	return d.rule == jobcontext.KeepStartOrCommitted && d.config.start.endsAtLatest() && len(offsets) == 0
+}
+
+// reuseFirst gives the found splits, which begin at their oldest records, the offsets of an earlier attempt, or their
+// restartOffsets. A partition that is new since then stays at its oldest record, as it would have in that attempt.
 //
-// It returns the partitions whose start offsets have been deleted. These also begin at their oldest records: a job
+// It notes the partitions whose start offsets have been deleted. These also begin at their oldest records: a job
 // without checkpoints may restart after 30 days, and must not fail because its topic retains only 7.
-func (d discoverer) reuseFirst(ctx context.Context, splits []Split) (expired []string, err error) {
-	deleted := map[partition]*Split{}
+func (d discoverer) reuseFirst(ctx context.Context, found *discovery) error {
+	later, err := d.restartOffsets(ctx, found.found)
+	if err != nil {
+		return err
+	}
+	found.repeats = d.repeatsInput(later)
+	var deleted []*Split
 	var parts []partition
-	for i := range splits {
-		s := &splits[i]
-		first, ok := d.first[Identity{s.Topic, s.TopicID, s.Partition}]
+	for i := range found.found {
+		s := &found.found[i]
+		start, ok := d.first[Identity{s.Topic, s.TopicID, s.Partition}]
 		if !ok {
-			continue
+			start = *s
 		}
-		s.Stop = first.Stop
+		start.advanceTo(later[s.partition()])
+		s.Stop = start.Stop
 		switch {
 		case d.config.start.kind == earliest:
-		case first.Next >= s.Next:
-			s.Next = first.Next
+		case start.Next >= s.Next:
+			s.Next = start.Next
 		default:
-			deleted[s.partition()] = s
+			deleted = append(deleted, s)
 			parts = append(parts, s.partition())
 		}
 	}
 	r := resolver{d.adm, !d.config.readUncommitted}
 	current, err := r.resolve(ctx, d.config.start, parts)
 	if err != nil {
-		return nil, fmt.Errorf("resolve the start position (%s): %w", d.config.start, err)
+		return fmt.Errorf("resolve the start position (%s): %w", d.config.start, err)
 	}
-	for _, p := range parts {
-		if s := deleted[p]; current[p] < s.Next {
+	for _, s := range deleted {
+		if p := s.partition(); current[p] < s.Next {
 			s.Next = current[p] // The position itself names a missing offset, so OnMissingOffset applies.
 		} else {
-			expired = append(expired, p.String())
+			found.expired = append(found.expired, p.String())
 		}
 	}
-	return expired, nil
+	return nil
+}
+
+// restartRegion applies the job's rule to the splits of a failed reader, which have returned with their first offsets.
+// The new reader gets no splits until that is done.
+func (e *enumerator) restartRegion(splits []Split, subtask int) {
+	e.restarting[subtask]++
+	lookUp := func(ctx context.Context) (any, error) {
+		var offsets map[partition]int64
+		err := e.config.Await(ctx, "resolving the start position", func(ctx context.Context) (err error) {
+			offsets, err = e.discoverer.restartOffsets(ctx, splits)
+			return err
+		})
+		return offsets, err
+	}
+	e.ctx.CallAsync(lookUp, func(result any, err error) error {
+		offsets, _ := result.(map[partition]int64)
+		if err != nil { // An error would fail the other regions too, whereas a reader waits for the brokers.
+			e.ctx.Logger().Warn("kafka source could not look up its offsets for a restart, so it repeats its input since "+
+				"the job started; set --checkpoint-dir and --checkpoint-interval to resume where the job was", "error", err)
+		} else if e.discoverer.repeatsInput(offsets) {
+			e.ctx.Logger().Warn(jobcontext.RepeatedInputWarning)
+		}
+		for i, s := range e.unassigned {
+			e.unassigned[i].advanceTo(offsets[s.partition()])
+		}
+		e.restarting[subtask]--
+		return e.assignTo(subtask)
+	}, 0, 0)
 }

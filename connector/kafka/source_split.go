@@ -44,6 +44,22 @@ func (s Split) At(next, epoch int64) Split {
 
 func (s Split) partition() partition { return partition{s.Topic, s.Partition} }
 
+func partitionsOf(splits []Split) []partition {
+	parts := make([]partition, len(splits))
+	for i, s := range splits {
+		parts[i] = s.partition()
+	}
+	return parts
+}
+
+// advanceTo moves the split to an offset, if that is later. It does not pass the stop offset.
+func (s *Split) advanceTo(offset int64) {
+	if s.Stop != NoStop {
+		offset = min(offset, s.Stop)
+	}
+	s.Next = max(s.Next, offset)
+}
+
 // ended reports whether the split has been read up to its stop offset.
 func (s Split) ended() bool { return s.Stop != NoStop && s.Next >= s.Stop }
 

@@ -3,6 +3,10 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // identity returns a text that differs for different positions. Snapshots store the text.
@@ -17,14 +21,24 @@ func (p Position) identity() string {
 	return text
 }
 
+// startsOver reports whether the source applies its start position although it has been restored, and logs that. Its
+// topics would otherwise count as newly discovered, and be read from their oldest records.
+func (c *sourceConfig) startsOver(ctx connector.EnumeratorContext[Split], restored *Enumeration) bool {
+	if restored == nil || len(restored.Known) == 0 || !jobcontext.From(ctx.Context()).NoProgress {
+		return false
+	}
+	if slices.ContainsFunc(restored.Known, func(k Identity) bool { return c.reads(k.Topic) }) {
+		return false
+	}
+	ctx.Logger().Info("the job has only its early checkpoint, and the Kafka source reads none of the topics in it, " +
+		"so it applies its start position")
+	return true
+}
+
 // truncated returns the splits that begin at the oldest record of a partition whose earlier records
 // were deleted.
 func (r resolver) truncated(ctx context.Context, splits []Split) (names []string, err error) {
-	parts := make([]partition, len(splits))
-	for i, s := range splits {
-		parts[i] = s.partition()
-	}
-	oldest, err := r.resolve(ctx, Earliest(), parts)
+	oldest, err := r.resolve(ctx, Earliest(), partitionsOf(splits))
 	if err != nil {
 		return nil, fmt.Errorf("list the earliest offsets: %w", err)
 	}

@@ -9,6 +9,11 @@ import (
 type SourceStart struct {
 	// Resolved is the source's part of the memory of the run.
 	Resolved ResolvedStarts
+	// OnRestart is the job's rule for a restart without stored positions. With ResolveAgain, Resolved keeps nothing.
+	OnRestart RestartRule
+	// NoProgress is true if the job has restored no snapshot, or has only ever taken early checkpoints. A source that no
+	// longer reads any of its stored inputs then applies its start position: its first deployment has named wrong ones.
+	NoProgress bool
 	// CheckpointStart requests an early checkpoint, which stores a start position that the enumerator has just
 	// resolved. It does nothing in a job without periodic checkpoints.
 	CheckpointStart func()

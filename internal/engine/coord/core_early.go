@@ -3,7 +3,8 @@ package coord
 // This file is the Core's handling of an early checkpoint, which stores the start position of a source. The job worked
 // without that checkpoint, so it must not make the job fail: it waits until all tasks are open, because a slow Open
 // would otherwise reach the checkpoint timeout sooner, and its failure is not counted. It does not move the periodic
-// checkpoints either, because it has no output to commit.
+// checkpoints either, because it has no output to commit. Nor must it bind a job whose first deployment has named a
+// wrong input, so its metadata records whether the job has any other snapshot; see snapshot.Metadata.OnlyEarly.
 
 import "slices"
 

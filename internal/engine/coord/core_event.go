@@ -142,10 +142,11 @@ const (
 type Action interface{ fmt.Stringer }
 
 type (
-	// Trigger sends a barrier; Path is the target of a savepoint.
+	// Trigger sends a barrier; Path is the target of a savepoint. Early is true for an early checkpoint.
 	Trigger struct {
 		Barrier *stage.Barrier
 		Path    string
+		Early   bool
 	}
 	// Drain ends the input of all sources, after the barriers that were already sent.
 	Drain struct{}

@@ -54,7 +54,7 @@ func (c *Core) send(p *pending) {
 	if !p.skipsListing && p.kind != snapshot.Savepoint {
 		c.listingDue = c.now + listingPause
 	}
-	c.do(Trigger{Path: p.path, Barrier: &stage.Barrier{
+	c.do(Trigger{Path: p.path, Early: p.early, Barrier: &stage.Barrier{
 		ID: p.id, Kind: p.kind, Native: p.native, Stop: p.stop, AtLeastOnce: c.opt.AtLeastOnce, Triggered: c.now,
 		SharedFilesExist: p.skipsListing,
 	}})

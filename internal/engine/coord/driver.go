@@ -39,6 +39,8 @@ type driver struct {
 	sinks     map[string]*sink
 	// wanted is the checkpoint up to which commits were requested.
 	wanted int64
+	// progressed is true once a snapshot other than an early checkpoint was passed to publish.
+	progressed bool
 	// swept is when the sinks last aborted the open transactions of earlier attempts.
 	swept time.Time
 	// records runs the writes that must stay in order: publish, append and mark. deleter runs
@@ -242,7 +244,7 @@ func (d *driver) trigger(a Trigger) {
 	killpoint.Reach("snapshot.trigger")
 	b := &barrier{
 		Barrier: a.Barrier, target: d.target(a), missing: map[stage.TaskID]bool{}, prepared: map[sinkTask]bool{},
-		acks: map[stage.TaskID]Ack{}, enumerators: map[string]enumeratorState{},
+		acks: map[stage.TaskID]Ack{}, enumerators: map[string]enumeratorState{}, early: a.Early,
 	}
 	for t := range d.core.tasks {
 		b.missing[t] = true

@@ -28,6 +28,8 @@ type barrier struct {
 	progress progress
 	// enumerators holds the enumerator states by source id.
 	enumerators map[string]enumeratorState
+	// early is Trigger.Early.
+	early bool
 	// dead is true once the snapshot is aborted. Files that are acknowledged later are deleted.
 	dead bool
 }

@@ -24,6 +24,8 @@ func (d *driver) publish(a Publish) {
 	m.Attempt = d.cfg.Attempt.Number
 	m.Ledger, m.Home = d.cfg.Attempt.LedgerID, d.cfg.Blobs.String()
 	m.Completed = d.cfg.Now()
+	d.progressed = d.progressed || !b.early
+	m.OnlyEarly = !d.progressed && !d.cfg.Attempt.Restored.HasProgress()
 	if d.cfg.Annotate != nil {
 		d.cfg.Annotate(m, b.Stop)
 	}

@@ -24,8 +24,15 @@ func (m *Master) CheckStart(ctx context.Context) error {
 // sourceStart returns what the enumerator of a source needs in order to begin without stored positions.
 func (m *Master) sourceStart(source *graph.Node, config Source, load jobcontext.Load) jobcontext.SourceStart {
 	checkpoints := m.cfg.Checkpoint.Enabled() || m.cfg.Checkpoint.Interval > 0
+	rule := m.restartRule()
+	var resolved jobcontext.ResolvedStarts
+	if rule != jobcontext.ResolveAgain {
+		resolved = m.cfg.ResolvedStarts.Within(source.ID)
+	}
 	return jobcontext.SourceStart{
-		Resolved:   m.cfg.ResolvedStarts.Within(source.ID),
+		Resolved:   resolved,
+		OnRestart:  rule,
+		NoProgress: !m.attempt.Restored.HasProgress(),
 		EmptyStart: m.attempt.UnrequestedEmptyState(),
 		Forgetful:  !checkpoints && load == jobcontext.LoadNotAwaited && !feedsTable(m.cfg.Graph, source),
 		CheckpointStart: func() {
@@ -35,6 +42,18 @@ func (m *Master) sourceStart(source *graph.Node, config Source, load jobcontext.
 			}
 		},
 	}
+}
+
+// restartRule returns where the sources begin after a restart without stored positions. It depends on the interval and
+// not on the directory, because only periodic checkpoints bound what a restart repeats.
+func (m *Master) restartRule() jobcontext.RestartRule {
+	switch {
+	case m.cfg.Checkpoint.Interval > 0:
+		return jobcontext.KeepStart
+	case m.cfg.Graph.RestartResolvesStart:
+		return jobcontext.ResolveAgain
+	}
+	return jobcontext.KeepStartOrCommitted
 }
 
 // feedsTable reports whether the records of a source reach a table or state that is served.

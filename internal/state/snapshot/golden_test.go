@@ -78,6 +78,19 @@ func TestGoldenMemberOfTheBackend(t *testing.T) {
 	golden(t, file.New(dir), want())
 }
 
+func TestGoldenOnlyEarly(t *testing.T) {
+	want := func() *Metadata {
+		m := sampleMetadata3(maxInline + 4)
+		m.OnlyEarly = true
+		return m
+	}
+	dir := filepath.Join("testdata", "v3", "only-early")
+	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
+		storeMetadata(t, file.New(dir), Zstd, want())
+	}
+	golden(t, file.New(dir), want())
+}
+
 func golden(t *testing.T, blobs storage.Blobs, want *Metadata) {
 	t.Helper()
 	m, groups, err := restore(t, blobs)

@@ -51,6 +51,9 @@ type Metadata struct {
 	Kind Kind   `json:"kind"`
 	// Stopped is true if the sources have stopped at the snapshot. It is false in snapshots up to d5441e0d.
 	Stopped bool `json:"stopped,omitempty"`
+	// OnlyEarly is true if this snapshot and all that precede it are early checkpoints, which a job takes only to store
+	// the start positions of its sources. It is false in snapshots up to 19700012.
+	OnlyEarly bool `json:"only_early,omitempty"`
 	// Triggered and Completed are milliseconds since the epoch.
 	Triggered int64  `json:"triggered"`
 	Completed int64  `json:"completed"`
@@ -67,6 +70,9 @@ type Metadata struct {
 	// other packages see an empty list.
 	Outside []Outside `json:"outside,omitempty"`
 }
+
+// HasProgress reports whether the job has taken any snapshot other than an early checkpoint. m may be nil.
+func (m *Metadata) HasProgress() bool { return m != nil && !m.OnlyEarly }
 
 // Outside locates a byte field whose content is stored in a file next to _metadata.
 type Outside struct {
