@@ -196,7 +196,7 @@ func (j *job) warnings() []string {
 			config.LocalCopyDir, config.CheckpointDir))
 	}
 	if j.graph.RestartResolvesStart && j.checkpoints().Interval > 0 {
-		out = append(out, jobcontext.RestartResolvesStartKey+" has no effect in a job with periodic checkpoints; remove it")
+		out = append(out, jobcontext.RestartResolvesStartKey+" has no effect with periodic checkpoints; remove it")
 	}
 	return append(out, replayWarnings(j.graph)...)
 }

@@ -41,8 +41,8 @@ func (e *enumerator) warnOfRepeating() {
 	}
 }
 
-// restartRegion applies the job's rule to the splits of a failed reader, which have returned with their first positions.
-// The new reader gets no splits until that is done.
+// restartRegion applies the job's rule to the splits of a failed reader, which have returned with their first
+// positions. The new reader gets no splits until that is done.
 func (e *enumerator) restartRegion(filters []string, subtask int) {
 	if jobcontext.From(e.ctx.Context()).RestartRule() != jobcontext.ResolveAgain {
 		e.warnOfRepeating()
@@ -80,8 +80,8 @@ func (e *enumerator) startsOver(was *enumeration) bool {
 	if was.Stream == c.stream && selectsStored {
 		return false
 	}
-	e.ctx.Logger().Info("the job has only its early checkpoint, and the JetStream source reads none of the filters in it, "+
-		"so it applies its start position", "stream", c.stream)
+	e.ctx.Logger().Info("the job has only its early checkpoint, and the JetStream source reads none of the filters "+
+		"in it, so it applies its start position", "stream", c.stream)
 	return true
 }
 

@@ -55,7 +55,9 @@ func TestRealRereadingWithoutCheckpointsWarns(t *testing.T) {
 }
 
 // startWith starts a source in a job with the given values, and runs it until it has read everything.
-func startWith(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart) (*sourceRun, lines) {
+func startWith(
+	t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart,
+) (*sourceRun, lines) {
 	t.Helper()
 	ctx, logger, log := monitored(t)
 	job.CheckpointStart = func() {}
@@ -107,10 +109,10 @@ func TestRealCorrectedSourceAppliesItsStartAfterOnlyAnEarlyCheckpoint(t *testing
 		expect.NoError(t, err)
 		return snapshot
 	}
-	wantRead := func(s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart, want ...string) {
+	wantRead := func(s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart, v string) {
 		t.Helper()
 		run, _ := startWith(t, s, from, job)
-		wantValues(t, run.Values(), want)
+		wantValues(t, run.Values(), []string{v})
 	}
 	right := f.source(latest, Subjects("s.right"))
 	wrongFilter := snapshotOf(f.source(latest, Subjects("s.wrong")), nil)

@@ -36,8 +36,8 @@ type enumerator struct {
 	// successors has the assigned partitions of recreated topics, until their readers return them. Each maps to the
 	// split of the new topic, or to nil if that has fewer partitions.
 	successors map[partition]*Split
-	// renewsReturned is true while the splits of a failed reader return with their first offsets, and need restartRegion.
-	// restarting counts its unfinished calls by subtask.
+	// renewsReturned is true while the splits of a failed reader return with their first offsets, and need
+	// restartRegion. restarting counts its unfinished calls by subtask.
 	renewsReturned bool
 	restarting     map[int]int
 	// knownMu is held by discover to read known, and by replace, which may run at the same time, to change it.

@@ -150,8 +150,9 @@ func (e *enumerator) restartRegion(splits []Split, subtask int) {
 	e.ctx.CallAsync(lookUp, func(result any, err error) error {
 		offsets, _ := result.(map[partition]int64)
 		if err != nil { // An error would fail the other regions too, whereas a reader waits for the brokers.
-			e.ctx.Logger().Warn("kafka source could not look up its offsets for a restart, so it repeats its input since "+
-				"the job started; set --checkpoint-dir and --checkpoint-interval to resume where the job was", "error", err)
+			e.ctx.Logger().Warn("kafka source could not look up its offsets for a restart, so it repeats its input "+
+				"since the job started; set --checkpoint-dir and --checkpoint-interval to resume where the job was",
+				"error", err)
 		} else if e.discoverer.repeatsInput(offsets) {
 			e.ctx.Logger().Warn(jobcontext.RepeatedInputWarning)
 		}

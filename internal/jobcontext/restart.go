@@ -21,8 +21,8 @@ const RepeatedInputWarning = "the job has no checkpoints, so this restart repeat
 	"started, and the output for it; set --checkpoint-dir and --checkpoint-interval to resume where the job was, or " +
 	RestartResolvesStartKey + "=true to skip to the newest input"
 
-// RestartRule returns the rule for a source's restarts. A dry run has no checkpoints only because it is a rehearsal, and
-// committed offsets belong to the job that runs beside it.
+// RestartRule returns the rule for a source's restarts. A dry run has no checkpoints only because it is a rehearsal,
+// and committed offsets belong to the job that runs beside it.
 func (v Values) RestartRule() RestartRule {
 	if v.DryRun && v.OnRestart == KeepStartOrCommitted {
 		return KeepStart

@@ -69,28 +69,23 @@ func (c *Config) OpenWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 		return nil, err
 	}
 	given.Close() // Options are opaque, so only a client shows their values.
-	m := &member{}
-	return c.open(m, defaults, slices.Concat(opts, newDialer(given, m, c.logins).options()))
+	return c.openAsGiven(defaults, slices.Concat(opts, c.newDialer(given).options()))
 }
 
 // openAsGiven is OpenWith with the dialer that the options select.
 func (c *Config) openAsGiven(defaults, opts []kgo.Opt) (*kgo.Client, error) {
-	return c.open(&member{}, defaults, opts)
-}
-
-// open creates the client of a member.
-func (c *Config) open(m *member, defaults, opts []kgo.Opt) (*kgo.Client, error) {
 	if c.Err != nil {
 		return nil, c.Err
 	}
+	seeds := &member{}
 	common := []kgo.Opt{
 		kgo.ConnIdleTimeout(idleTimeout),
 		kgo.SeedBrokers(c.Servers...),
 		// Discovery and the topic checks need current metadata.
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.WithLogger(c.ConnLog),
-		kgo.WithHooks(c.ConnLog, c.logins, c.throttles, m),
-		kgo.OnRebootstrapRequired(m.rebootstrap),
+		kgo.WithHooks(c.ConnLog, c.logins, c.throttles, seeds),
+		kgo.OnRebootstrapRequired(seeds.rebootstrap),
 	}
 	all := slices.Concat(common, defaults, c.Opts, opts)
 	c.createMu.Lock()
@@ -99,7 +94,7 @@ func (c *Config) open(m *member, defaults, opts []kgo.Opt) (*kgo.Client, error) 
 	if err != nil {
 		return nil, connector.Fatal(fmt.Errorf("kafka client for %s: %w", c.Addresses(), err))
 	}
-	m.join(c.clusters, cl)
+	seeds.join(c.clusters, cl)
 	return cl, nil
 }
 

@@ -19,14 +19,17 @@ const probeLifetime = time.Second
 // dialer connects as the user's options say, and adds the check of the cluster's id and the retry of logins.
 type dialer struct {
 	// given is a closed client with the user's options.
-	given  *kgo.Client
-	dial   func(ctx context.Context, network, address string) (net.Conn, error)
-	member *member
-	logins *logins
+	given   *kgo.Client
+	dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	cluster *cluster
+	logins  *logins
 }
 
-func newDialer(given *kgo.Client, m *member, l *logins) dialer {
-	return dialer{given, given.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error)), m, l}
+func (c *Config) newDialer(given *kgo.Client) dialer {
+	return dialer{
+		given: given, cluster: c.clusters.get(configuredServers(given)), logins: c.logins,
+		dial: given.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error)),
+	}
 }
 
 // options returns the options that make a client use d.
@@ -71,7 +74,7 @@ func (d dialer) dialWrapped(ctx context.Context, network, address string) (net.C
 	}
 	return &checkedConn{
 		Conn:           conn,
-		admit:          func(id string) error { return d.member.cluster.Load().admit(address, id) },
+		admit:          func(id string) error { return d.cluster.admit(address, id) },
 		clientID:       d.given.OptValue(kgo.ClientID).(string),
 		maxVersions:    d.given.OptValue(kgo.MaxVersions).(*kversion.Versions),
 		unacknowledged: d.given.OptValue(kgo.RequiredAcks) == kgo.NoAck(),
@@ -81,7 +84,7 @@ func (d dialer) dialWrapped(ctx context.Context, network, address string) (net.C
 // dialAndProbe returns the user's own connection, and checks the cluster's id on a second one.
 func (d dialer) dialAndProbe(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := d.dial(ctx, network, address)
-	if err != nil || d.member.cluster.Load().admittedWithin(address, probeLifetime) {
+	if err != nil || d.cluster.admittedWithin(address, probeLifetime) {
 		return conn, err
 	}
 	// The connection itself meets any other failure, such as a refused login, and reports it in the usual way. It must

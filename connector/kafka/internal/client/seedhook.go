@@ -34,10 +34,14 @@ type member struct {
 	applied []string
 }
 
-// join adds a new client to its cluster. The configured servers are read from the client, because the user's options
-// may have replaced Config.Servers.
+// configuredServers reads the servers from a client, because the user's options may have replaced Config.Servers.
+func configuredServers(cl *kgo.Client) []string {
+	return slices.Clone(cl.OptValue(kgo.SeedBrokers).([]string))
+}
+
+// join adds a new client to its cluster.
 func (m *member) join(cs *clusters, cl *kgo.Client) {
-	configured := slices.Clone(cl.OptValue(kgo.SeedBrokers).([]string))
+	configured := configuredServers(cl)
 	m.client, m.bootstrapped, m.applied = cl, time.Now(), configured
 	c := cs.get(configured)
 	m.cluster.Store(c)
@@ -59,9 +63,13 @@ func (m *member) applySeeds() {
 
 // rebootstrap is the function of kgo.OnRebootstrapRequired. The library applies the seeds that it returns.
 func (m *member) rebootstrap() ([]string, error) {
+	c := m.cluster.Load()
+	if c == nil {
+		return nil, nil // The client still has the configured servers.
+	}
 	m.applyMu.Lock()
 	defer m.applyMu.Unlock()
-	m.applied = m.cluster.Load().rebootstrap(m)
+	m.applied = c.rebootstrap(m)
 	return m.applied, nil
 }
 
