@@ -3,7 +3,10 @@
 package kafka
 
 import (
+	"context"
+	"errors"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -162,6 +165,29 @@ func TestAddressOfAnotherClusterIsForgotten(t *testing.T) {
 	a.wantToReach("kfake")
 	a.wantWarnings(forgets, 1)
 	a.wantWarnings(continues, 0)
+}
+
+// tunneledConn has no deadlines, like a connection through SSH.
+type tunneledConn struct{ net.Conn }
+
+func (tunneledConn) SetDeadline(time.Time) error      { return errors.ErrUnsupported }
+func (tunneledConn) SetReadDeadline(time.Time) error  { return errors.ErrUnsupported }
+func (tunneledConn) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }
+
+func TestConnectionWithoutDeadlinesIsChecked(t *testing.T) {
+	t.Parallel()
+	a := beginAttempt(newCluster(t))
+	a.config.Opts = append(a.config.Opts, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := a.dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return tunneledConn{conn}, nil
+	}))
+	a.wantToReach("kfake")
+	a.moveAwayFor(newCluster(t, v1(), kfake.ClusterID("other")))
+	a.wantToReach("kfake")
+	a.wantWarnings(forgets, 1)
 }
 
 func (a *attempt) moveAwayFor(server *cluster) {

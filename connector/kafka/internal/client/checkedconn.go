@@ -107,7 +107,8 @@ func (c *checkedConn) Write(request []byte) (int, error) {
 func (c *checkedConn) check(key kmsg.Key) error {
 	// After the first version of SASLHandshake, the login continues without the framing of requests.
 	if key == kmsg.SASLHandshake || key == kmsg.Produce && c.unacknowledged {
-		return c.endCheck()
+		c.endCheck()
+		return nil
 	}
 	about, err := c.ask()
 	if err != nil {
@@ -116,7 +117,8 @@ func (c *checkedConn) check(key kmsg.Key) error {
 		return err
 	}
 	c.redirected.Store(about.redirects)
-	return c.endCheck()
+	c.endCheck()
+	return nil
 }
 
 // redirectedError is the cause of a request that was not sent, because its server has answered REBOOTSTRAP_REQUIRED.
@@ -227,9 +229,9 @@ func parseServerInfo(answer []byte, version int16) (about serverInfo) {
 }
 
 // endCheck also removes the deadline that SetWriteDeadline has put on reads.
-func (c *checkedConn) endCheck() error {
+func (c *checkedConn) endCheck() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.checked.Store(true)
-	return c.SetReadDeadline(time.Time{})
+	_ = c.SetReadDeadline(time.Time{}) // Some connections have no deadlines, such as those of an SSH tunnel.
 }
