@@ -167,7 +167,7 @@ func (c *Combiner) recompute() {
 			c.tied = 1
 		case ch.state == counted && ch.watermark == lowest.watermark:
 			c.tied++
-		case ch.state == idle && (highestIdle == nil || ch.watermark > highestIdle.watermark):
+		case ch.state == idle && (highestIdle == nil || ch.whileAllAreIdle() > highestIdle.whileAllAreIdle()):
 			highestIdle = ch
 		}
 	}
@@ -177,9 +177,9 @@ func (c *Combiner) recompute() {
 	case in[ended] == len(c.channels):
 		c.output = end
 	case c.idle:
-		c.follow(highestIdle)
+		c.follow(highestIdle, highestIdle.whileAllAreIdle())
 	case lowest != nil:
-		c.follow(lowest)
+		c.follow(lowest, lowest.watermark)
 	}
 }
 
@@ -197,9 +197,8 @@ func (c *Combiner) stateOf(ch *channel) state {
 	return behind
 }
 
-// follow moves the output toward the watermark of the leader.
-func (c *Combiner) follow(leader *channel) {
-	to := leader.watermark
+// follow moves the output toward a watermark of the leader.
+func (c *Combiner) follow(leader *channel, to int64) {
 	c.leader, c.leading = leader, to
 	c.furthest = max(c.furthest, to)
 	for i := 0; i < len(c.channels) && to > c.output; i++ {
@@ -243,10 +242,10 @@ func (c *Combiner) limitAt(watermark int64, ch, leader *channel, overtakesQuiet 
 	movedWhileIdle := leader.movedAt > ch.countedAt && !c.hasRecords(ch)
 	movedWithout := movedWhileIdle || overtakesQuiet && c.isQuiet(ch, leader)
 	switch {
-	case !hasMovedOn(leader, watermark, delay, movedWithout && !pausedTogether):
+	case !hasMovedOn(c.leading, watermark, delay, movedWithout && !pausedTogether):
 		return watermark
 	case pausedTogether: // A branch with few records is far behind, but its next record can have the usual delay.
-		return earlier(leader.watermark, delay)
+		return earlier(c.leading, delay)
 	}
 	return end
 }
@@ -254,8 +253,8 @@ func (c *Combiner) limitAt(watermark int64, ch, leader *channel, overtakesQuiet 
 // hasMovedOn reports whether the leader has left behind a channel with a watermark and a delay, so that waiting would
 // stall it. In the example of limitAt, that is so if the leader passes 12:00 while the join is idle, or has paused after
 // 12:15: no record of the join can then find a partner that is on time. movedAlone is true in the first case.
-func hasMovedOn(leader *channel, watermark, delay int64, movedAlone bool) bool {
-	reached := earlier(leader.watermark, delay)
+func hasMovedOn(leading, watermark, delay int64, movedAlone bool) bool {
+	reached := earlier(leading, delay)
 	if !movedAlone {
 		reached = earlier(reached, delay)
 	}

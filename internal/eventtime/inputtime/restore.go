@@ -7,7 +7,7 @@ import "slices"
 //   - The restored watermarks of several splits or sources reach a channel one after the other, which looks like a move.
 //     An origin therefore sends the notice Advanced before its first watermark that is not a restored one.
 //   - All subtasks of an assigner resume from their lowest watermark, which may be none. Once they are idle, they would
-//     hold less than the highest of them did, so the assigner sends that watermark in the notice Stored.
+//     hold and release less than the highest of them did, so the assigner sends that watermark in the notice Stored.
 
 // Restored declares that the job resumes from a snapshot. It must precede all other calls.
 func (c *Combiner) Restored() { c.restored = true }
@@ -24,3 +24,12 @@ func (c *Combiner) isMove(ch *channel, watermark int64) bool {
 
 // highest returns the watermark of the channel, or that which it could have had without the restore, if that is higher.
 func (ch *channel) highest() int64 { return max(ch.watermark, ch.edge.stored) }
+
+// whileAllAreIdle returns the watermark to which the channel leads the output if all channels are idle. A channel with
+// several origins does not lead to a stored watermark, because its producer may be waiting for another of them.
+func (ch *channel) whileAllAreIdle() int64 {
+	if ch.edge.origins == 1 {
+		return ch.highest()
+	}
+	return ch.watermark
+}

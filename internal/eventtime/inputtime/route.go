@@ -93,6 +93,8 @@ type edge struct {
 	slack int64
 	// stored is the watermark that the edge would have if its assigners were at their Stored watermarks, or none.
 	stored int64
+	// origins is the number of origins whose watermarks the edge carries.
+	origins int
 }
 
 // distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to
@@ -138,6 +140,7 @@ func (c *Combiner) computeLags() {
 				continue
 			}
 			o := c.origin(r.ID)
+			e.origins++
 			e.stored = max(e.stored, earlier(o.stored, r.MaxDelay))
 			own := max(r.Bound, o.delay)
 			e.minLag = min(e.minLag, r.MinDelay+own)
