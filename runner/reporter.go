@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -223,6 +225,7 @@ func (r *reporter) end(finishedBefore bool, err error) {
 	case r.json != nil:
 		l := r.line("end", now, in, out)
 		l.FinishedBefore, l.Published = finishedBefore, r.x.recorder.Published()
+		l.Outcomes = r.outcomes()
 		if err != nil {
 			l.Error = err.Error()
 		}
@@ -252,8 +255,43 @@ func (r *reporter) end(finishedBefore bool, err error) {
 		if p := r.x.recorder.Published(); p != nil {
 			r.note(p.Message)
 		}
+		r.noteBalance() // Scripts may read the totals from the last line.
 		r.note(text)
 	}
+}
+
+// outcomes returns the balance of each call, by its id.
+func (r *reporter) outcomes() map[string]*rest.Balance {
+	report, all := r.x.recorder.Report(), map[string]*rest.Balance{}
+	for _, call := range observe.ByCall(&report) {
+		if call.Outcomes != nil {
+			all[call.ID] = call.Outcomes
+		}
+	}
+	return all
+}
+
+// noteBalance prints the balance of each call, if it explains something that the totals do not.
+func (r *reporter) noteBalance() {
+	report := r.x.recorder.Report()
+	calls := observe.ByCall(&report)
+	if !slices.ContainsFunc(calls, needsExplanation) {
+		return
+	}
+	for _, line := range observe.BalanceLines(calls) {
+		r.note("  " + line)
+	}
+}
+
+// needsExplanation reports whether an operator has a reason, or is a sink that has received nothing, or a join without a pair.
+func needsExplanation(o rest.OperatorReport) bool {
+	b := o.Outcomes
+	if b == nil {
+		return false
+	}
+	emptySink := o.Role == string(graph.Sink) && b.RecordsIn == 0
+	withoutPairs := b.Pairs != nil && *b.Pairs == 0
+	return len(b.Reasons) > 0 || emptySink || withoutPairs
 }
 
 // progressLine is one object of the JSON progress output. Fields may be added, but never changed or
@@ -294,6 +332,8 @@ type progressLine struct {
 	Health *rest.Finding `json:"health,omitempty"`
 	// Published is set in the end event of a job that has stopped with a snapshot, except on Flink.
 	Published *rest.Published `json:"published,omitempty"`
+	// Outcomes is set in the end event, except on Flink.
+	Outcomes map[string]*rest.Balance `json:"outcomes,omitempty"`
 	// FinishedBefore is true if an earlier run had already finished the job.
 	FinishedBefore bool   `json:"finished_before,omitempty"`
 	Error          string `json:"error,omitempty"`

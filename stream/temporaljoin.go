@@ -18,13 +18,14 @@ import (
 // The id identifies the state in snapshots.
 //
 // A record waits until the watermark reaches its time. The operator then calls join, and emits the
-// result with the record's time. A record without a valid version gives no result and is counted in
-// recordsUnmatched. A record or a version without an event time fails the job.
+// result with the record's time. A record without a valid version gives no result, and is counted in
+// recordsUnmatched and logged. A record or a version without an event time fails the job.
 //
 // A record whose time is before the watermark is late: it is dropped and counted. A record exactly
 // at the watermark is joined immediately; its result is late for a window whose last millisecond is
 // the watermark. A version at or before the watermark is counted as late and sent to LateSecondTo,
 // because earlier results may lack it. It is not dropped, and applies to the results that follow.
+// Without LateSecondTo it is logged.
 //
 // The options are DeleteWhen, LateFirstTo, LateSecondTo, RecordCodec and MigrateRecords.
 func TemporalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, retention time.Duration,

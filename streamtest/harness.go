@@ -69,6 +69,7 @@ func newHarness[In, Out any](t testing.TB, pipeline func(*core, stream.Stream[In
 
 // output adds a sink that collects the records of s in to.
 func output[T any](c *core, s stream.Stream[T], id string, to *Output[T]) {
+	to.balance = c.balance
 	stream.To(s, id, sink[T]{to})
 	c.outputs[id] = true
 }

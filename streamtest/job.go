@@ -75,8 +75,8 @@ func (j *Job[T]) Expect(want ...T) {
 	}
 	if missing, extra := compare(want, j.Next(n)); len(missing)+len(extra) > 0 {
 		form := verb(head(missing), head(extra))
-		j.control.t.Errorf("the output differs: %s missing, %s unexpected\nmissing %s\nunexpected %s",
-			count(missing), count(extra), list(form, head(missing)), list(form, head(extra)))
+		j.control.t.Errorf("the output differs: %s missing, %s unexpected\nmissing %s\nunexpected %s%s",
+			count(missing), count(extra), list(form, head(missing)), list(form, head(extra)), j.control.attempt.balance())
 	}
 }
 

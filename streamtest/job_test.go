@@ -212,8 +212,8 @@ func TestAFedJobExplainsWhyATestFails(t *testing.T) {
 			j.SetTimeout(5 * time.Second)
 			j.Next(2)
 		}, []string{"5s have passed, and only 1 of 2 records have arrived: [a0:1]", `source "words" has read 2 of 2 records and 1 of 1 watermarks`,
-			`operator "count" has emitted 1 records and counted 0 as late; its watermark is 1970-01-01T00:00:10.000Z`}},
-		"no watermark":     {func(in source, j job) { in.PushAt(second(1), "a"); j.Next(1) }, []string{"it has no watermark"}},
+			"1 out, watermark 1970-01-01T00:00:10"}},
+		"no watermark":     {func(in source, j job) { in.PushAt(second(1), "a"); j.Next(1) }, []string{"0 out, no watermark"}},
 		"other output":     {func(in source, j job) { in.PushAt(second(1), "a"); in.End(); j.Expect("b0:1") }, []string{"missing [b0:1]", "unexpected [a0:1]"}},
 		"extra output":     {func(in source, j job) { in.PushAt(second(1), "a"); in.End(); j.Wait(); j.Expect() }, []string{"unexpected [a0:1]"}},
 		"finished":         {func(in source, j job) { in.End(); j.Next(1) }, []string{"the job has finished, and only 0 of 1"}},

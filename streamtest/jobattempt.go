@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -18,8 +19,9 @@ import (
 
 // attempt is one run of a Job, from Start or Restore to its end.
 type attempt struct {
-	engine *embedded.Job
-	cancel context.CancelCauseFunc
+	engine   *embedded.Job
+	recorder *observe.Recorder
+	cancel   context.CancelCauseFunc
 	// notify wakes the test if it is waiting.
 	notify func()
 	// sources is the number of Sources in the job.
@@ -47,7 +49,7 @@ func attemptOf(ctx context.Context) *attempt {
 
 // startAttempt runs a job in the background. The caller must wait for done.
 func startAttempt(g *graph.Graph, o embedded.Options, notify func()) (a *attempt, err error) {
-	a = &attempt{notify: notify, done: make(chan struct{})}
+	a = &attempt{notify: notify, done: make(chan struct{}), recorder: observe.NewRecorder(time.Now)}
 	for _, n := range g.Nodes {
 		if f, ok := n.Body.(stage.SourceFactory); ok && f.EnumeratorFormat() == logSourceFormat {
 			a.sources++
@@ -57,7 +59,8 @@ func startAttempt(g *graph.Graph, o embedded.Options, notify func()) (a *attempt
 	if a.engine, err = embedded.New(g, o); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancelCause(context.WithValue(context.Background(), attemptKey{}, a))
+	recorded := observe.NewContext(context.Background(), a.recorder)
+	ctx, cancel := context.WithCancelCause(context.WithValue(recorded, attemptKey{}, a))
 	a.cancel = cancel
 	go func() {
 		defer close(a.done)
@@ -114,20 +117,5 @@ func (a *attempt) progress() string {
 		read, end := r.progress()
 		fmt.Fprintf(&b, "\nsource %q has read %d of %d records and %d of %d watermarks", r.ctx.Config().Operator, read.Records, end.Records, read.Watermarks, end.Watermarks)
 	}
-	for _, op := range a.engine.Status().Operators {
-		if op.ID != outputID {
-			fmt.Fprintf(&b, "\noperator %q has emitted %d records and counted %d as late; %s", op.ID, op.RecordsOut, op.Late, describeWatermark(op.Watermark))
-		}
-	}
-	return b.String()
-}
-
-func describeWatermark(millis int64) string {
-	switch millis {
-	case math.MinInt64:
-		return "it has no watermark"
-	case math.MaxInt64:
-		return "its event time has ended"
-	}
-	return "its watermark is " + formatMillis(millis)
+	return b.String() + a.balance()
 }

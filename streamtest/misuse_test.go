@@ -206,7 +206,7 @@ func TestExpectShowsBoth(t *testing.T) {
 	}{
 		{[]word{"a"}, nil, []string{"first differs at record 0:", "got [a 1]", "want nothing"}},
 		{nil, []string{"a 1"}, []string{"got nothing", "want [a 1]"}},
-		{[]word{"a", "b"}, []string{"a 1", "b 2"}, []string{"first differs at record 1:"}},
+		{[]word{"a", "b"}, []string{"a 1", "b 2"}, []string{"first differs at record 1:", "process     2 in, 2 out, no watermark"}},
 	} {
 		mustContain(t, failing(t, func(t testing.TB) {
 			h := streamtest.Process(t, word.self, newTally)

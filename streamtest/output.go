@@ -22,8 +22,10 @@ type Record[T any] struct {
 // subtasks emit during one step, the records are ordered by subtask. Restoring a harness does not
 // change its outputs.
 type Output[T any] struct {
-	t       testing.TB
-	name    string
+	t    testing.TB
+	name string
+	// balance returns the end of the message of a failed Expect.
+	balance func() string
 	records []Record[T]
 }
 
@@ -47,7 +49,8 @@ func (o *Output[T]) TakeRecords() []Record[T] {
 // Expect takes the emitted values, as Take does, and fails the test with t.Error unless they equal want, in the same
 // order. Values are compared as by reflect.DeepEqual, except that times are compared as instants, regardless of their
 // zones, Protobuf messages as by proto.Equal, and NaN equals NaN. Unexported fields count, and a nil slice differs from
-// an empty one. Without arguments, Expect checks that nothing was emitted.
+// an empty one. Without arguments, Expect checks that nothing was emitted. A failure also lists the records that each
+// operator has received, emitted and dropped, and its watermark.
 func (o *Output[T]) Expect(want ...T) {
 	o.t.Helper()
 	got := o.Take()
@@ -63,7 +66,8 @@ func (o *Output[T]) Expect(want ...T) {
 				where = ", in " + part
 			}
 		}
-		o.t.Errorf("%s first differs at record %d%s:\n got %s\nwant %s", o.name, i, where, list(form, got), list(form, want))
+		o.t.Errorf("%s first differs at record %d%s:\n got %s\nwant %s%s",
+			o.name, i, where, list(form, got), list(form, want), o.balance())
 		return
 	}
 }

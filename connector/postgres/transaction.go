@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -220,7 +221,7 @@ func (t *transaction) end(ctx context.Context, sql, wantTag string) error {
 	}
 	t.deadLetters.report(ctx)
 	if t.ignored > 0 {
-		t.session.owner.Count("conflictsIgnored", t.ignored)
+		t.session.owner.Count(health.ConflictsCounter, t.ignored)
 	}
 	if t.omitted > 0 {
 		connector.ReportSkipped(counter{t.session.owner, ctx}, t.omitted, "a row for table "+t.omittedFrom.String(), errOmitted)

@@ -14,22 +14,49 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
+// DeferredTally returns a handle on which the operator calls Defer. The kit publishes it when it flushes.
+func (k *Keyed) DeferredTally(reason health.Reason) *stage.Tally {
+	t := k.Context.Tally(reason)
+	k.tallies = append(k.tallies, t)
+	return t
+}
+
+// Flush implements stage.Operator.
+func (k *Keyed) Flush() error {
+	k.publishCounts()
+	return k.Unkeyed.Flush()
+}
+
+func (k *Keyed) publishCounts() {
+	for _, t := range k.tallies {
+		t.Publish()
+	}
+	if k.pairs != nil {
+		k.pairs.publish()
+	}
+}
+
 // Late handles the late records of one input.
 type Late struct {
-	// Drops is nil if the records go to a side output with a consumer.
-	Drops        *health.Drops
-	op           *Keyed
-	side         *stage.Emitter
-	missed, keep string
+	op    *Keyed
+	tally *stage.Tally
+	// side is nil unless the records go to a side output with a consumer.
+	side           *stage.Emitter
+	missed, remedy string
 }
 
 // NewLate returns a handler that sends late records to a tag, which may be empty. The other arguments are for the
 // log: missed has a %s for the time that a record has missed, and keep names the options that keep such records.
 func (k *Keyed) NewLate(tag, missed, keep string) Late {
+	return k.NewLateAs(health.Late, tag, missed, "to keep late records, use "+keep+" and stream.SideOutput")
+}
+
+// NewLateAs is NewLate with another reason and remedy for the records that no side output takes.
+func (k *Keyed) NewLateAs(reason health.Reason, tag, missed, remedy string) Late {
 	if side := k.Sides[tag]; side.Connected() {
-		return Late{op: k, side: side}
+		return Late{op: k, side: side, tally: k.DeferredTally(health.LateToSideOutput)}
 	}
-	return Late{op: k, missed: missed, keep: keep, Drops: health.DropsOf(k.Context.Context, health.Late)}
+	return Late{op: k, missed: missed, remedy: remedy, tally: k.Context.Tally(reason)}
 }
 
 // Add counts a record of the current key that has arrived after the time closed, and passes it on or logs it.
@@ -37,18 +64,17 @@ func (l *Late) Add(record erased.Ref, ts, closed int64) {
 	l.op.Context.Metrics.Late.Add(1)
 	if l.side != nil {
 		l.side.Emit(record, ts)
+		l.tally.Defer(1, nil)
+		return
 	}
-	if l.Drops.NeedsExample() {
-		l.Drops.SetExample(DescribeRecord(l.op.CurrentKey(), ts), l.explain(ts, closed))
-	}
-	l.Drops.Add(1)
+	l.tally.Add(1, func() (string, string) { return DescribeRecord(l.op.CurrentKey(), ts), l.explain(ts, closed) })
 }
 
-// explain returns why a record with the time ts, which has missed the time closed, is dropped.
+// explain returns why a record with the time ts, which has missed the time closed, is late.
 func (l *Late) explain(ts, closed int64) string {
 	cause := fmt.Sprintf(l.missed, humanize.EventTime(closed))
 	cause += "; " + describeCause(l.op.Context.ExplainLate(ts))
-	cause += "; to keep late records, use " + l.keep + " and stream.SideOutput"
+	cause += "; " + l.remedy
 	if r := l.op.Context.Restore; r != nil && r.Watermark != nil && *r.Watermark == l.op.Watermark {
 		cause += "; the watermark is still that of the snapshot, and " + snapshot.DiscardRemedy
 	}

@@ -65,6 +65,9 @@ type Keyed struct {
 	guard *timerGuard
 	// maxEventTime is the highest event time of the records of this attempt.
 	maxEventTime int64
+	// Flush publishes tallies and pairs. pairs is nil unless the operator is a join.
+	tallies []*stage.Tally
+	pairs   *Pairs
 	// broken is the failure that has interrupted a change of the store, or nil.
 	broken error
 }

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/sequence"
 )
@@ -76,9 +77,13 @@ func (k *Keyed) NextProcessingTime() (int64, bool) { return k.store.NextProcessi
 // EndInput drops the remaining processing-time timers, and counts and logs them.
 func (k *Keyed) EndInput() error {
 	if n := k.store.DropProcessingTimers(); n > 0 {
-		k.Context.Metrics.Counter("processingTimersDropped").Add(int64(n))
+		k.Context.Tally(health.TimerDropped).Add(int64(n), nil)
 		k.Context.Logger.Info("processing-time timers do not fire, because the input has ended", "timers", n)
 	}
+	if k.pairs != nil {
+		k.pairs.search.Ended = true
+	}
+	k.publishCounts()
 	return nil
 }
 

@@ -20,6 +20,7 @@
 //   - overload: slow functions, sinks and commits, on a simulated clock.
 //   - promises: programs that work on a release.
 //   - randomjobs: random graphs of operators against their models, through random lives.
+//   - reasons: the balance of each operator, and the warnings of a job without results.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - shortruns: the files of jobs that are restarted often, also with added states.
 //   - tables: tables.

@@ -39,11 +39,12 @@ type Job struct {
 	opts  Options
 	batch bool
 	// opener opens the storages that options and requests name.
-	opener *location.Opener
-	log    *slog.Logger
-	pool   *memory.Pool
-	m      *metrics
-	health *health.Monitor
+	opener   *location.Opener
+	log      *slog.Logger
+	pool     *memory.Pool
+	m        *metrics
+	health   *health.Monitor
+	partners *observe.PartnerWatch
 	// stalls is the watchdog's last result.
 	stalls atomic.Pointer[[]stall.Stall]
 	// recorder is replaced when Run begins, before any goroutine of the job reads it.
@@ -97,7 +98,9 @@ type Job struct {
 	started     time.Time
 	changed     time.Time
 	done        recordCounts // totals of the attempts that have ended
-	gaps        stage.Histogram
+	// flows has the sums of the attempts that have ended. The map does not change.
+	flows observe.Flows
+	gaps  stage.Histogram
 }
 
 // New returns a job for the graph. It applies the defaults of the options, validates the options
@@ -135,6 +138,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	j.starts = jobcontext.NewResolvedStarts()
 	j.m = newMetrics(j)
 	j.health = health.NewMonitor(j.log)
+	j.partners = observe.NewPartnerWatch(j.log)
 	j.recorder = observe.NewRecorder(time.Now)
 	return j, nil
 }
@@ -381,6 +385,7 @@ func (j *Job) attempt(parent context.Context, a *attempt) error {
 	j.recorder.AttemptBegan()
 	err := a.run(parent, starting)
 	j.caughtUp.Store(err == nil && a.caughtUp.Load())
+	j.checkPartners()
 	j.endAttempt(a)
 	failure := err
 	if parent.Err() != nil || errors.Is(err, errSuspended) || errors.Is(err, recovery.ErrFinished) {
@@ -455,6 +460,7 @@ func (j *Job) endAttempt(a *attempt) {
 	defer j.mu.Unlock()
 	if w := a.wiring.Load(); w != nil {
 		j.done.add(a.counts())
+		j.flows = j.flows.Plus(observe.NodesOf(j.plan), w.metrics)
 		for _, u := range w.utilization {
 			j.gaps.AddAll(&u.Gaps)
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
@@ -187,11 +186,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	gauge(m.size, float64(s.LastCheckpoint.Bytes))
 	counter(m.dropped, float64(s.RecordsLate), "late")
 	counter(m.dropped, float64(s.RecordsSkipped), "skipped")
-	var unexpectedSkips int64
-	for _, n := range m.job.health.UnexpectedByOperator(health.Skipped) {
-		unexpectedSkips += n
-	}
-	counter(m.unexpectedSkips, float64(unexpectedSkips))
+	counter(m.unexpectedSkips, float64(m.job.health.Total().UnexpectedSkips()))
 	problems := map[ProblemKind]float64{Retrying: 0, EventTimeStalled: 0}
 	for _, p := range s.Problems {
 		problems[p.Kind]++

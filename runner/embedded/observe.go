@@ -27,10 +27,12 @@ func (j *Job) observedState() observe.State {
 	s.Restarts = j.restarts
 	s.RecordsIn = j.done.in
 	s.RecordsOut = j.done.out
+	s.Flows = j.flows
 	if j.failure != nil {
 		s.Failure = j.failure.Error()
 	}
 	j.mu.Unlock()
+	s.Partnerless = j.partners.Partnerless()
 	s.StandbyLag = j.standbyLag()
 	s.StandbyObjection = j.check.Load().Verdict().Reason
 	if a != nil {

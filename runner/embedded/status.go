@@ -126,7 +126,8 @@ func (j *Job) Status() Status {
 	if j.failure != nil {
 		s.Failure = j.failure.Error()
 	}
-	s.RecordsLate, s.RecordsSkipped = j.health.Dropped(health.Late), j.health.Dropped(health.Skipped)
+	reasons := j.health.Total()
+	s.RecordsLate, s.RecordsSkipped = reasons.Sum(health.LateTotal), reasons.Sum(health.SkippedTotal)
 	if !j.ended {
 		s.Problems = j.problems()
 	}

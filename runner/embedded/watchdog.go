@@ -15,8 +15,8 @@ import (
 // watchdogInterval is how often a running job looks for conditions to warn about.
 const watchdogInterval = time.Second
 
-// startWatchdog starts the goroutine that logs retries, dropped records and stalls of event time,
-// that feeds the recorder, and that owns the job's ballast. The returned function stops the goroutine
+// startWatchdog starts the goroutine that logs retries, dropped records, stalls of event time and joins
+// without pairs, that feeds the recorder, and that owns the job's ballast. The returned function stops the goroutine
 // and logs the drops that remain.
 func (j *Job) startWatchdog() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -33,6 +33,7 @@ func (j *Job) startWatchdog() (stop func()) {
 		for backoff.Sleep(ctx, watchdogInterval) {
 			j.health.Check()
 			j.checkEventTime(stalls)
+			j.checkPartners()
 			j.recorder.Tick()
 		}
 	})
@@ -76,6 +77,15 @@ func (j *Job) checkEventTime(d *stall.Detector) {
 		stalls = d.Check(j.graph, a.wiring.Load().metrics, time.Now())
 	}
 	j.stalls.Store(&stalls)
+}
+
+func (j *Job) checkPartners() {
+	j.mu.Lock()
+	a := j.current
+	j.mu.Unlock()
+	if a != nil {
+		j.partners.Check(j.graph.Nodes, a.wiring.Load().metrics, time.Now())
+	}
 }
 
 // problems returns the operations that are being retried and the stalls of event time.

@@ -39,7 +39,7 @@ func SkipType(c connector.Counter, record string, cause error) {
 		health.Logger(ctx).Warn("the source skips all records of an unknown type; if you need them, add a field, "+
 			"or give a field the tag record with that name", "first", record, "cause", e.Error())
 	}
-	drops.Expect()
+	drops.ExpectUnknownType()
 	c.Count("unknownTypesSkipped", 1)
 	c.Count(connector.SkippedCounter, 1)
 }

@@ -1,6 +1,6 @@
 // Package health collects the conditions that make a running job lose records
 // or stall without failing: operations that are being retried, and records
-// that are dropped. It also holds the progress of a restore.
+// that are dropped, each for a [Reason]. It also holds the progress of a restore.
 //
 // A job has one [Monitor]. The host puts the monitor into the context of
 // everything that the job runs, so operators, connectors and storages report

@@ -10,40 +10,25 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 )
 
-// DropKind is the reason for which records are dropped.
-type DropKind string
-
-const (
-	// Late records arrived after all their windows had closed.
-	Late DropKind = "late"
-	// Skipped records were left out by a connector, as its options allow.
-	Skipped DropKind = "skipped"
-	// Reopening records are not dropped, but reach a window whose earlier records were.
-	Reopening DropKind = "reopening"
-	// AfterMarker records are not dropped, but written to a folder that readers may have taken for complete.
-	AfterMarker DropKind = "after-marker"
-)
-
-// The time between two warnings about one operator doubles from the minimum to
+// The time between two warnings about one reason of an operator doubles from the minimum to
 // the maximum, so that a job which drops records all day keeps a readable log.
 const (
 	minDropWarnInterval = 10 * time.Second
 	maxDropWarnInterval = 5 * time.Minute
 )
 
-// Drops counts the records of one kind that one operator drops, in all its
-// subtasks. The first record is logged at once. Later records are summarized,
-// with the first of them as the example. A nil *Drops ignores all calls.
+// Drops counts the records of one operator that have one reason, in all its subtasks and attempts. If the reason has a
+// message, the first record is logged at once. Later records are summarized, with the first of them as the example.
+// Each reason has its own example and interval, so a frequent reason does not hide a rare one.
+// A nil *Drops ignores all calls.
 type Drops struct {
-	monitor  *Monitor
-	operator string
-	kind     DropKind
+	monitor *Monitor
+	dropsKey
 
 	total atomic.Int64
-	// unexpected is the part of total that the warnings cover. announced counts the calls of Expect that no Add has
-	// used yet.
-	unexpected, announced atomic.Int64
-	// described is true while the next warning has its example.
+	// announced counts the calls of ExpectUnknownType that no Add has used yet.
+	announced atomic.Int64
+	// described is true while the next warning has its example, and always if the reason has no message.
 	described atomic.Bool
 
 	mu            sync.Mutex
@@ -53,25 +38,35 @@ type Drops struct {
 	interval      time.Duration
 }
 
+type dropsKey struct {
+	operator string
+	reason   Reason
+}
+
 // DropsOf returns the counter of the operator that ctx names. It returns nil if
 // ctx has no monitor.
-func DropsOf(ctx context.Context, kind DropKind) *Drops {
+func DropsOf(ctx context.Context, reason Reason) *Drops {
 	s := scopeOf(ctx)
-	m := s.monitor
-	if m == nil {
+	if s.monitor == nil {
 		return nil
 	}
+	return s.monitor.dropsOf(dropsKey{s.operator, reason})
+}
+
+func (m *Monitor) dropsOf(key dropsKey) *Drops {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, d := range m.drops {
-		if d.operator == s.operator && d.kind == kind {
-			return d
-		}
+	d := m.dropsByKey[key]
+	if d == nil {
+		d = &Drops{monitor: m, dropsKey: key}
+		d.described.Store(!d.warns())
+		m.dropsByKey[key] = d
+		m.drops = append(m.drops, d)
 	}
-	d := &Drops{monitor: m, operator: s.operator, kind: kind}
-	m.drops = append(m.drops, d)
 	return d
 }
+
+func (d *Drops) warns() bool { return descriptions[d.reason].Message != "" }
 
 // NeedsExample reports whether the next warning lacks an example. It lets the
 // caller avoid formatting a description of every record.
@@ -91,28 +86,30 @@ func (d *Drops) SetExample(record, cause string) {
 	}
 }
 
-// Expect announces a record that the program drops on purpose. Call it before Add. The record counts toward the total,
-// but causes no warning.
-func (d *Drops) Expect() {
+// ExpectUnknownType gives the next record of Add the reason UnknownType. A connector needs it because all records that
+// it counts as skipped arrive under one counter.
+func (d *Drops) ExpectUnknownType() {
 	if d != nil {
 		d.announced.Add(1)
 	}
 }
 
-// Add counts n dropped records.
+// Add counts n records.
 func (d *Drops) Add(n int64) {
 	if d == nil || n <= 0 {
 		return
 	}
-	d.total.Add(n)
-	n -= d.takeAnnounced(n)
-	if n > 0 && d.unexpected.Add(n) == n {
+	if unknown := d.takeAnnounced(n); unknown > 0 {
+		d.monitor.dropsOf(dropsKey{d.operator, UnknownType}).Add(unknown)
+		n -= unknown
+	}
+	if n > 0 && d.total.Add(n) == n {
 		d.warn(true)
 	}
 }
 
-// takeAnnounced uses up at most n calls of Expect, and returns their number. A subtask may use the call of another,
-// whose own record then counts as unexpected. The sum is the same, and an alert never sees it too high.
+// takeAnnounced uses up at most n calls of ExpectUnknownType, and returns their number. A subtask may use the call of
+// another, whose own record then counts as unexpected. The sum is the same, and an alert never sees it too high.
 func (d *Drops) takeAnnounced(n int64) int64 {
 	for {
 		announced := d.announced.Load()
@@ -126,9 +123,12 @@ func (d *Drops) takeAnnounced(n int64) int64 {
 // warn logs the records that no warning has covered, if there are any and the
 // interval has passed or force is set.
 func (d *Drops) warn(force bool) {
+	if !d.warns() {
+		return
+	}
 	now := time.Now()
 	d.mu.Lock()
-	total := d.unexpected.Load()
+	total := d.total.Load()
 	if total == d.warnedTotal || !force && now.Sub(d.warnedAt) < d.interval {
 		d.mu.Unlock()
 		return
@@ -141,47 +141,40 @@ func (d *Drops) warn(force bool) {
 	d.interval = min(max(2*d.interval, minDropWarnInterval), maxDropWarnInterval)
 	d.mu.Unlock()
 
-	switch d.kind {
-	case Late:
-		d.monitor.log.Warn("late records were dropped", attrs...)
-	case Reopening:
-		d.monitor.log.Warn("records reopened closed windows, whose new results can lack the earlier records", attrs...)
-	case AfterMarker:
-		d.monitor.log.Warn("records were written to folders that are already marked with _SUCCESS", attrs...)
-	case Skipped:
-		d.monitor.log.Warn("records were skipped", attrs...)
+	reason := d.reason.Describe()
+	if reason.Total == SkippedTotal && d.reason != Skipped { // These reasons share their message with Skipped.
+		attrs = append(attrs, "reason", reason.Name)
 	}
+	d.monitor.log.Warn(reason.Message, attrs...)
 }
 
-// Dropped returns the number of records of a kind that all operators have dropped.
-func (m *Monitor) Dropped(kind DropKind) int64 {
-	var total int64
+// Counts returns the counts of each operator that has any.
+func (m *Monitor) Counts() map[string]Counts {
+	all := map[string]Counts{}
 	for _, d := range m.allDrops() {
-		if d.kind == kind {
-			total += d.total.Load()
+		if n := d.total.Load(); n > 0 {
+			counts := all[d.operator]
+			counts[d.reason] = n
+			all[d.operator] = counts
 		}
+	}
+	return all
+}
+
+// Total returns the sum of Counts over all operators.
+func (m *Monitor) Total() (total Counts) {
+	for _, d := range m.allDrops() {
+		total[d.reason] += d.total.Load()
 	}
 	return total
 }
 
-// DroppedByOperator divides the result of Dropped by operator.
-func (m *Monitor) DroppedByOperator(kind DropKind) map[string]int64 {
-	return m.byOperator(kind, func(d *Drops) int64 { return d.total.Load() })
-}
-
-// UnexpectedByOperator is DroppedByOperator without the records of Drops.Expect.
-func (m *Monitor) UnexpectedByOperator(kind DropKind) map[string]int64 {
-	return m.byOperator(kind, func(d *Drops) int64 { return d.unexpected.Load() })
-}
-
-func (m *Monitor) byOperator(kind DropKind, count func(*Drops) int64) map[string]int64 {
-	totals := map[string]int64{}
-	for _, d := range m.allDrops() {
-		if d.kind == kind {
-			totals[d.operator] = count(d)
-		}
+// CountsOf returns Monitor.Counts for the monitor of ctx, or nil if ctx has none.
+func CountsOf(ctx context.Context) map[string]Counts {
+	if m := scopeOf(ctx).monitor; m != nil {
+		return m.Counts()
 	}
-	return totals
+	return nil
 }
 
 func (m *Monitor) allDrops() []*Drops {

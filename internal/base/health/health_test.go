@@ -97,7 +97,7 @@ func TestDropsAreLoggedAtOnceAndThenSummarized(t *testing.T) {
 		w.Flush()
 		w.after(0, "records=1", "total=4", "first=r4")
 		w.after(time.Hour)
-		if late, skipped := w.Dropped(Late), w.Dropped(Skipped); late != 0 || skipped != 4 {
+		if late, skipped := w.Total().Sum(LateTotal), w.Total().Sum(SkippedTotal); late != 0 || skipped != 4 {
 			t.Errorf("%d late and %d skipped, want 0 and 4", late, skipped)
 		}
 	})
@@ -107,18 +107,49 @@ func TestExpectedDropsAreCountedWithoutAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
 		d := DropsOf(w.ctx, Skipped)
-		d.Expect()
+		d.ExpectUnknownType()
 		d.Add(1)
 		w.after(time.Hour)
-		d.Expect()
+		d.ExpectUnknownType()
 		d.SetExample("offset 7", "corrupt")
 		d.Add(3)
 		w.after(0, "records were skipped", "records=2", "cause=corrupt")
-		d.Expect()
+		d.ExpectUnknownType()
 		d.Add(1)
 		w.after(time.Hour)
-		if all, unexpected := w.Dropped(Skipped), w.UnexpectedByOperator(Skipped)["in"]; all != 5 || unexpected != 2 {
+		if all, unexpected := w.Total().Sum(SkippedTotal), w.Counts()["in"].UnexpectedSkips(); all != 5 || unexpected != 2 {
 			t.Errorf("%d records are skipped and %d unexpected, want 5 and 2", all, unexpected)
 		}
 	})
+}
+
+func TestFrequentReasonDoesNotHideARareOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		drop := func(reason Reason, record string) {
+			d := DropsOf(w.ctx, reason)
+			d.SetExample(record, "bad")
+			d.Add(1)
+		}
+		drop(InNoWindow, "r1")
+		w.after(0, "records were skipped", "first=r1", "reason=in-no-window")
+		drop(InNoWindow, "r2")
+		drop(Duplicate, "r3")
+		drop(NotANumber, "r4")
+		w.after(0, "records were skipped", "records=1", "first=r4", "reason=not-a-number")
+	})
+}
+
+func TestTableOfReasons(t *testing.T) {
+	names := map[string]bool{}
+	for r := range Reasons {
+		d := r.Describe()
+		if d.Name == "" || names[d.Name] || d.Text == "" || strings.Contains(d.Text, ",") || d.Advice == "" {
+			t.Errorf("reason %d needs a name of its own, a text without a comma, and advice: %+v", r, d)
+		}
+		names[d.Name] = true
+		if wantsMessage := d.Class != Intended && r != WrongTimeUnit; wantsMessage != (d.Message != "") {
+			t.Errorf("%s has the class %s and the message %q", d.Name, d.Class, d.Message)
+		}
+	}
 }

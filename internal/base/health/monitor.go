@@ -18,15 +18,20 @@ type Monitor struct {
 	warned map[problemKey]time.Time
 	// failures counts the failed tries by operator.
 	failures map[string]int64
-	drops    []*Drops
-	restore  restoreStep
+	// drops has the values of dropsByKey in the order of their creation, which is that of their warnings.
+	drops      []*Drops
+	dropsByKey map[dropsKey]*Drops
+	restore    restoreStep
 	// once holds the operator and the key of each call of FirstTime.
 	once sync.Map
 }
 
 // NewMonitor returns a monitor that writes its warnings to log.
 func NewMonitor(log *slog.Logger) *Monitor {
-	return &Monitor{log: log, failing: map[*Retry]failure{}, warned: map[problemKey]time.Time{}, failures: map[string]int64{}}
+	return &Monitor{
+		log: log, failing: map[*Retry]failure{}, warned: map[problemKey]time.Time{}, failures: map[string]int64{},
+		dropsByKey: map[dropsKey]*Drops{},
+	}
 }
 
 // Check logs the warnings that are due.

@@ -8,8 +8,8 @@ import (
 )
 
 // calls combines the reports of the operators by call. It returns nil if that would only repeat them.
-func (i interval) calls(p *graph.Plan, operators []rest.OperatorReport) (docs []rest.CallReport) {
-	calls := p.ByCall()
+func (i interval) calls(s State, operators []rest.OperatorReport) (docs []rest.CallReport) {
+	calls := s.Plan.ByCall()
 	if !slices.ContainsFunc(calls, func(c *graph.Call) bool { return len(c.Parts) > 1 || c.Main.CountsRows }) {
 		return nil
 	}
@@ -23,6 +23,7 @@ func (i interval) calls(p *graph.Plan, operators []rest.OperatorReport) (docs []
 			ID: c.ID, Name: main.Name, Kind: main.Kind, Role: main.Role, Site: main.Site,
 			Stage: output.Stage, RecordsIn: i.to.inputOf(c), RecordsOut: output.RecordsOut, RateOut: output.RateOut,
 		}}
+		doc.Outcomes = s.callBalance(c)
 		doc.RateIn = i.rate(i.from.inputOf(c), doc.RecordsIn)
 		for _, n := range c.Parts {
 			addPart(&doc, byID[n.ID])

@@ -64,15 +64,18 @@ func (f *facts) diagnose() {
 	case Running:
 		if f.state.Restore != nil { // Back-pressure, stalls and a waiting checkpoint would only be its effects.
 			all = slices.Concat(f.retries(), f.instability(), f.regions(), []rest.Finding{f.restoring("opening")},
-				f.failingCheckpoints(), f.failedRecords(), f.slowCommits(), f.retainedWAL(), f.drops())
+				f.failingCheckpoints(), f.records(failedRule, unmatchedRule), f.slowCommits(), f.retainedWAL(),
+				f.records(lateRule, skippedRule))
 			break
 		}
 		aheadAsCause, aheadOtherwise := f.inputsAhead()
 		waitingAsCause, waitingOtherwise := f.waitingRecords()
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(),
-			waitingAsCause, f.wrongTimeUnits(), f.stalls(), aheadAsCause, f.stateBudget(), f.failedRecords(),
+			waitingAsCause, f.records(timeUnitRule), f.stalls(), aheadAsCause, f.stateBudget(),
+			f.records(failedRule, unmatchedRule),
 			f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
-			f.retainedWAL(), waitingOtherwise, f.drops(), f.unchangedState())
+			f.retainedWAL(), waitingOtherwise, f.records(lateRule, skippedRule), f.partnerlessJoins(), f.missingResults(),
+			f.unchangedState())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:
@@ -91,7 +94,9 @@ func (f *facts) diagnose() {
 }
 
 // remarks are the rules whose findings at the level info leave a job healthy.
-var remarks = []string{"restarted", "input-ahead", "late-records", "skipped-records", "unchanged-state"}
+var remarks = []string{
+	"restarted", "input-ahead", "late-records", "skipped-records", "no-partner", "no-results", "unchanged-state",
+}
 
 func (f *facts) regions() []rest.Finding {
 	if f.regionsDown == 0 {

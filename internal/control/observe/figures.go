@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -53,6 +54,7 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 		doc.Stages = append(doc.Stages, i.stage(st))
 		for _, n := range st.Nodes {
 			o := i.operator(st, n)
+			o.Outcomes = s.Flows.Balance(n.ID, s.Reasons[n.ID])
 			o.Metrics = functionMetrics(s.Metrics[n.ID])
 			if size, ok := r.stateBytes[n.ID]; ok && n.Stateful {
 				o.StateBytes, doc.Totals.StateBytes = &size, sum(doc.Totals.StateBytes, size)
@@ -69,7 +71,7 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 			Rate: i.rate(i.from.edges[e.id()], now.edges[e.id()]),
 		})
 	}
-	doc.Calls = i.calls(s.Plan, doc.Operators)
+	doc.Calls = i.calls(s, doc.Operators)
 	splits := splitsOf(s)
 	doc.Splits, doc.SplitsOmitted = splits[:min(len(splits), maxSplits)], max(len(splits)-maxSplits, 0)
 	return doc
@@ -95,7 +97,8 @@ func (i interval) operator(s *graph.Stage, n *graph.Node) rest.OperatorReport {
 	return rest.OperatorReport{
 		ID: n.ID, Name: n.Label(), Kind: n.Kind, Role: string(n.Role), Stage: s.ID, Site: n.Site,
 		RecordsIn: to.in, RecordsOut: to.out, RateIn: i.rate(from.in, to.in), RateOut: i.rate(from.out, to.out),
-		RecordsLate: to.late, RecordsSkipped: to.skipped, Watermark: to.watermark, WatermarkLag: lag(i.to.at, to.watermark),
+		RecordsLate: to.late, RecordsSkipped: i.to.reasons[n.ID].Sum(health.SkippedTotal),
+		Watermark: to.watermark, WatermarkLag: lag(i.to.at, to.watermark),
 	}
 }
 

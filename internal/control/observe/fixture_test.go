@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -54,6 +55,9 @@ func (f *fixture) beginAttempt() {
 			}
 		}
 	}
+	if p99 := f.job.Metrics["p99"]; p99 != nil { // With one result, the rule no-results does not apply.
+		p99[0].Tap(stage.TapID{Consumer: "rows"}).Records.Add(1)
+	}
 	f.AttemptBegan()
 	f.AttemptRuns(f.job.Attempt, "")
 }
@@ -84,8 +88,7 @@ func (f *fixture) run(seconds int, s second) {
 			m["rows"][i].Watermark.Store(f.clock.Add(-s.lag).UnixMilli())
 			f.job.Utilization[stage.TaskID{Stage: "p99", Subtask: i}].Busy += time.Duration(s.busy[i] * 1e9)
 		}
-		f.job.RecordsLate += s.late
-		f.job.Late = map[string]int64{"p99": f.job.RecordsLate}
+		f.job.Reasons = map[string]health.Counts{"p99": f.job.Reasons["p99"].Plus(health.Counts{health.Late: s.late})}
 		m["p99"][0].Late.Add(s.late)
 		m["clicks"][0].SetGauge(lagGauge, m["clicks"][0].Gauges()[lagGauge]+s.pending)
 		f.Tick()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -25,9 +26,9 @@ type reading struct {
 	edges map[string]int64
 	// pending and watermark are nil if they are unknown.
 	pending, watermark *int64
-	// late and skipped are as in State, and memory is State.Memory.Spent.
-	late, skipped map[string]int64
-	memory        int64
+	// reasons is as in State, and memory is State.Memory.Spent.
+	reasons map[string]health.Counts
+	memory  int64
 	// opening is an operator that is being opened, or "".
 	opening string
 	// joins has the joins in event time. Recorder.followJoins sets it before the reading is used.
@@ -37,7 +38,7 @@ type reading struct {
 type counts struct{ in, out, late, skipped int64 }
 
 type operatorReading struct {
-	counts
+	in, out, late int64
 	// failed counts the records that went to a side output or were set aside because of an error.
 	failed, unmatched int64
 	// wrongUnit counts the records whose timestamps seem not to be milliseconds.
@@ -57,8 +58,13 @@ type taskReading struct {
 }
 
 func read(s State, now time.Time) *reading {
+	var total health.Counts
+	for _, c := range s.Reasons {
+		total = total.Plus(c)
+	}
+	job := counts{s.RecordsIn, s.RecordsOut, total.Sum(health.LateTotal), total.Sum(health.SkippedTotal)}
 	r := &reading{
-		at: now, job: counts{s.RecordsIn, s.RecordsOut, s.RecordsLate, s.RecordsSkipped}, late: s.Late, skipped: s.Skipped, memory: s.Memory.Spent,
+		at: now, job: job, reasons: s.Reasons, memory: s.Memory.Spent,
 		operators: map[string]operatorReading{}, tasks: map[string][]taskReading{}, edges: map[string]int64{},
 	}
 	if s.Metrics == nil {
@@ -101,9 +107,8 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 		o.tableRows += m.TableRows.Load()
 		counters := map[string]int64{}
 		m.Each(func(name string, v int64) { counters[name] = v })
-		o.skipped += counters[connector.SkippedCounter]
-		o.unmatched += counters["recordsUnmatched"]
-		o.wrongUnit += counters[stage.WrongTimeUnitCounter]
+		o.unmatched += counters[health.UnmatchedCounter]
+		o.wrongUnit += counters[health.WrongTimeUnit.Describe().Counter]
 		// A failed asynchronous call can be set aside too.
 		o.failed += counters[stage.FailedCounter] + max(counters[connector.DeadLetteredCounter], counters["asyncFailures"])
 		wm := finite(m.Watermark.Load())

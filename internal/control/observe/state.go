@@ -48,11 +48,12 @@ type State struct {
 	StandbyObjection string
 	// Bounded is true if all sources end.
 	Bounded bool
-	// The counts cover all attempts of the process.
-	RecordsIn, RecordsOut, RecordsLate, RecordsSkipped int64
-	// Late and Skipped divide RecordsLate and RecordsSkipped by operator. Skipped lacks the records of unknown types,
-	// which a healthy job may skip.
-	Late, Skipped map[string]int64
+	// RecordsIn, RecordsOut, Flows and Reasons cover all attempts of the process. The maps are by operator.
+	RecordsIn, RecordsOut int64
+	Flows                 Flows
+	Reasons               map[string]health.Counts
+	// Partnerless is the result of PartnerWatch.Partnerless.
+	Partnerless map[string]bool
 	// Memory is zero unless an attempt is running.
 	Memory memory.Usage
 	// Enumerators has the metrics of each source's enumerator, unless Metrics includes them.
@@ -75,9 +76,8 @@ type State struct {
 func NewState(phase Phase, plan *graph.Plan, checkpointInterval time.Duration, monitor *health.Monitor) State {
 	return State{
 		Phase: phase, Plan: plan, CheckpointInterval: checkpointInterval, Retries: monitor.Problems(),
-		Restore:     monitor.Restore(),
-		RecordsLate: monitor.Dropped(health.Late), Late: monitor.DroppedByOperator(health.Late),
-		RecordsSkipped: monitor.Dropped(health.Skipped), Skipped: monitor.UnexpectedByOperator(health.Skipped),
+		Restore: monitor.Restore(),
+		Reasons: monitor.Counts(),
 		Bounded: !slices.ContainsFunc(plan.Stages, func(s *graph.Stage) bool {
 			source, ok := s.Head().Body.(stage.SourceFactory)
 			return ok && !source.Bounded()
@@ -92,10 +92,10 @@ func (s *State) AddAttempt(number int64, c *coord.Coordinator, metrics map[strin
 	s.Utilization = utilization
 	s.Pending = c.Status().Pending
 	s.CommitLags = c.CommitLags()
-	for _, of := range s.Plan.Stages {
-		in, out := CountRecords(of.Nodes, metrics)
-		s.RecordsIn, s.RecordsOut = s.RecordsIn+in, s.RecordsOut+out
-	}
+	nodes := NodesOf(s.Plan)
+	s.Flows = s.Flows.Plus(nodes, metrics)
+	in, out := CountRecords(nodes, metrics)
+	s.RecordsIn, s.RecordsOut = s.RecordsIn+in, s.RecordsOut+out
 }
 
 // CountRecords returns the records that the sources among nodes have read, and that the sinks have written.

@@ -36,8 +36,8 @@ func (r *Recorder) Summary() Summary {
 }
 
 // Encode returns the summary as JSON without secrets, compressed with gzip and encoded with base64. To
-// stay within maxSummaryText it omits splits first, then the metrics of functions, then calls, and then all
-// details.
+// stay within maxSummaryText it omits splits first, then the metrics of functions, then calls, then balances,
+// and then all details.
 func (s Summary) Encode() string {
 	r := &s.Report
 	text := s.encode()
@@ -56,6 +56,14 @@ func (s Summary) Encode() string {
 	}
 	if len(text) > maxSummaryText && r.Calls != nil {
 		r.Calls = nil
+		text = s.encode()
+	}
+	if len(text) > maxSummaryText && slices.ContainsFunc(r.Operators, func(o rest.OperatorReport) bool { return o.Outcomes != nil }) {
+		r.Operators = slices.Clone(r.Operators)
+		for i := range r.Operators {
+			r.Operators[i].Outcomes = nil
+		}
+		r.Findings = append(slices.Clip(r.Findings), detailsOmitted("the counters of its operators"))
 		text = s.encode()
 	}
 	if len(text) <= maxSummaryText {

@@ -63,7 +63,7 @@ func TestHighShareOfFailedRecords(t *testing.T) {
 
 func TestWrongTimeUnitIsAWarningUntilItIsRare(t *testing.T) {
 	f, s := newFixture(t), second{records: [subtasks]int64{100, 100, 100, 100}}
-	f.job.Metrics["p99"][0].Counter(stage.WrongTimeUnitCounter).Add(100)
+	f.job.Metrics["p99"][0].Counter("recordsWithWrongTimeUnit").Add(100)
 	f.run(10, s)
 	f.wantHealth("time-unit", "Wrong event time: the timestamps of `p99` seem not to be milliseconds")
 	f.job.Metrics["p99"][0].RecordsOut.Add(10_001)

@@ -1023,7 +1023,7 @@ components:
         rate: {type: number, description: "Records per second that the first operator received or, for a source, emitted."}
         watermark: {type: integer, format: int64}
     OperatorReport:
-      description: Sums over the subtasks of an operator. The counts cover the current attempt.
+      description: Sums over the subtasks of an operator. The counts cover the current attempt, except `records-skipped` and `outcomes`.
       type: object
       required: [id, name, kind, role, stage, site, records-in, records-out, rate-in, rate-out, records-late, records-skipped]
       properties:
@@ -1040,12 +1040,37 @@ components:
         rate-in: {type: number, description: Records per second.}
         rate-out: {type: number, description: Records per second.}
         records-late: {type: integer, format: int64, description: Records dropped as late.}
-        records-skipped: {type: integer, format: int64, description: Records skipped after an error.}
+        records-skipped: {type: integer, format: int64, description: "The operator's part of `totals.records-skipped`."}
         watermark: {type: integer, format: int64, description: The lowest watermark of any subtask.}
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The stored size of the state in the last completed checkpoint.}
         memory-bytes: {type: integer, format: int64, description: The memory that the keyed state uses.}
         metrics: {$ref: "#/components/schemas/FunctionMetrics"}
+        outcomes: {$ref: "#/components/schemas/Balance"}
+    Balance:
+      description: >-
+        What has become of the records of an operator. Like the totals of the job, the counts cover all attempts of the
+        process. Absent until the operator has run.
+      type: object
+      required: [records-in, records-out]
+      properties:
+        records-in: {type: integer, format: int64, description: Records that were sent to the operator.}
+        second-in: {type: integer, format: int64, description: The part of `records-in` that was sent to the second input.}
+        records-out: {type: integer, format: int64, description: "Records of the main output, or those that a sink has passed to its writer."}
+        pairs: {type: integer, format: int64, description: The pairs that a join of streams has found. Absent for other operators.}
+        reasons: {type: array, items: {$ref: "#/components/schemas/ReasonCount"}, description: The reasons above zero.}
+        watermark: {type: integer, format: int64, description: "The lowest watermark. Absent before the first watermark, and once event time has ended."}
+        awaits-watermark: {type: boolean, description: True before the first watermark.}
+    ReasonCount:
+      description: The records of an operator that have no result, or a doubtful one, for one reason.
+      type: object
+      required: [reason, class, records, text, advice]
+      properties:
+        reason: {type: string, description: "The id of the reason, such as `late`. Later versions may add reasons."}
+        class: {type: string, enum: [lost, doubtful, intended]}
+        records: {type: integer, format: int64}
+        text: {type: string, description: "The words that follow the number, such as `dropped as late`."}
+        advice: {type: string, description: Details and what to do.}
     FunctionMetrics:
       description: >-
         The gauges and histograms of an operator's function over all its subtasks, ordered by name. Absent if the function
@@ -1105,6 +1130,7 @@ components:
         records-skipped: {type: integer, format: int64, description: The sum over the operators.}
         watermark: {type: integer, format: int64, description: The lowest watermark of any operator.}
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
+        outcomes: {$ref: "#/components/schemas/Balance"}
         state-bytes: {type: integer, format: int64, description: The sum over the operators.}
         memory-bytes: {type: integer, format: int64, description: The sum over the operators.}
         metrics: {$ref: "#/components/schemas/FunctionMetrics"}

@@ -150,6 +150,33 @@ type OperatorReport struct {
 	StateBytes *int64 `json:"state-bytes,omitempty"`
 	// Metrics is nil unless the operator's function has gauges or histograms.
 	Metrics *FunctionMetrics `json:"metrics,omitempty"`
+	// Outcomes is nil until the operator has run.
+	Outcomes *Balance `json:"outcomes,omitempty"`
+}
+
+// Balance accounts for the records of an operator. Like the totals of the job, it covers all attempts of the process.
+type Balance struct {
+	// RecordsIn includes SecondIn, the records of the second input.
+	RecordsIn  int64 `json:"records-in"`
+	SecondIn   int64 `json:"second-in,omitempty"`
+	RecordsOut int64 `json:"records-out"`
+	// Pairs is nil unless the operator is a join of streams.
+	Pairs *int64 `json:"pairs,omitempty"`
+	// Reasons has the reasons above zero.
+	Reasons []ReasonCount `json:"reasons,omitempty"`
+	// Watermark is nil if AwaitsWatermark is true, and once event time has ended.
+	Watermark       *int64 `json:"watermark,omitempty"`
+	AwaitsWatermark bool   `json:"awaits-watermark,omitempty"`
+}
+
+// ReasonCount is the number of an operator's records that have one reason. The other fields are those of
+// health.Description.
+type ReasonCount struct {
+	Reason  string `json:"reason"`
+	Class   string `json:"class"`
+	Records int64  `json:"records"`
+	Text    string `json:"text"`
+	Advice  string `json:"advice"`
 }
 
 // FunctionMetrics has the gauges and histograms of a function over all its subtasks, ordered by name.

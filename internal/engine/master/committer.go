@@ -33,8 +33,9 @@ func (m *Master) openCommitters(ctx context.Context, attempt *recovery.Attempt) 
 		if !ok {
 			continue
 		}
-		skipped := health.DropsOf(health.WithOperator(ctx, n.ID), health.Skipped)
-		host := committerContext{&m.cfg, attempt, n.ID, skipped}
+		reporting := health.WithOperator(ctx, n.ID)
+		report := func(name string, count int64) { stage.ReportCounted(reporting, name, count) }
+		host := committerContext{&m.cfg, attempt, n.ID, report}
 		bad := stage.NewCommitterRecords(n, host, now)
 		err := worker.Guard(func() error {
 			c, err := b.NewCommitter(limitedContext{host, bad})
@@ -83,7 +84,8 @@ type committerContext struct {
 	cfg     *Config
 	attempt *recovery.Attempt
 	op      string
-	skipped *health.Drops
+	// report adds a count to the balance of the sink.
+	report func(name string, n int64)
 }
 
 func (c committerContext) Logger() *slog.Logger { return c.cfg.Logger.With("operator", c.op) }
@@ -97,9 +99,7 @@ func (c committerContext) FormerLineages() []connector.FormerLineage {
 
 func (c committerContext) Count(name string, n int64) {
 	c.cfg.Count(c.op, name, n)
-	if name == connector.SkippedCounter {
-		c.skipped.Add(n)
-	}
+	c.report(name, n)
 }
 
 // OfSink returns the context in which package twophase reports an aborted transaction of any sink.

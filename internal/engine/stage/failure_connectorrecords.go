@@ -54,7 +54,9 @@ func NewCommitterRecords(n *graph.Node, committer connector.CommitterContext, no
 		if err := n.Failures.SetAsideNow.(SetAsideNow)(ctx, committer, r); err != nil {
 			return fmt.Errorf("set a record aside in bad-records.%s.dir: %w", n.ID, err)
 		}
-		describeSetAside(health.DropsOf(ctx, health.Skipped), r, &n.Failures)
+		if drops := health.DropsOf(ctx, health.Skipped); drops.NeedsExample() {
+			drops.SetExample(describeSetAside(r, &n.Failures))
+		}
 		committer.Count(connector.SkippedCounter, 1)
 		committer.Count(connector.DeadLetteredCounter, 1)
 		return limit.Add(1)

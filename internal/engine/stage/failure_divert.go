@@ -153,30 +153,26 @@ func (c *Context) divertTo(tag string, r BadRecord) error {
 		c.reportSetAside(r)
 	} else {
 		c.Metrics.Counter(FailedCounter).Add(1)
+		c.Tally(health.FailedToSideOutput).Add(1, nil)
 	}
 	return out.send(r)
 }
 
 // reportSetAside counts and logs a record as a sink does for a dead letter.
 func (c *Context) reportSetAside(r BadRecord) {
-	drops := health.DropsOf(c.Context, health.Skipped)
-	describeSetAside(drops, r, &c.Failures)
-	drops.Add(1)
+	c.Tally(health.SetAside).Add(1, func() (string, string) { return describeSetAside(r, &c.Failures) })
 	c.Metrics.Counter(connector.SkippedCounter).Add(1)
-	c.Metrics.Counter(connector.DeadLetteredCounter).Add(1)
 }
 
-// describeSetAside gives the next warning its example.
-func describeSetAside(drops *health.Drops, r BadRecord, f *graph.Failures) {
-	if drops.NeedsExample() {
-		record := r.identity()
-		if r.Key != "" {
-			record += " and key " + printable.Excerpt(r.Key)
-		}
-		if f.LogContent && !r.timer {
-			record += ": " + r.content()
-		}
-		cause, _, _ := strings.Cut(r.Err.Error(), "\n")
-		drops.SetExample(record, fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", cause, r.Operator))
+// describeSetAside is the Example for a record that is set aside.
+func describeSetAside(r BadRecord, f *graph.Failures) (record, cause string) {
+	record = r.identity()
+	if r.Key != "" {
+		record += " and key " + printable.Excerpt(r.Key)
 	}
+	if f.LogContent && !r.timer {
+		record += ": " + r.content()
+	}
+	cause, _, _ = strings.Cut(r.Err.Error(), "\n")
+	return record, fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", cause, r.Operator)
 }

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 )
 
 // Metrics holds the metrics of one operator in one subtask. The stage updates them once per batch,
@@ -29,6 +28,8 @@ type Metrics struct {
 	Slowest atomic.Pointer[SlowestSplit]
 	// Waiting is nil unless the operator is Postponing.
 	Waiting atomic.Pointer[WaitingRecords]
+	// Search is nil unless the operator is a join. It means nothing once PairsCounter is above zero.
+	Search atomic.Pointer[PartnerSearch]
 	// Function has the gauges and histograms of the user's function.
 	Function FunctionMetrics
 
@@ -150,13 +151,10 @@ func (m *Metrics) CounterValue(name string) int64 {
 	return 0
 }
 
-// Count adds to a named counter of a connector. Skipped records are also reported to
-// the health monitor of ctx.
+// Count adds to a named counter of a connector, and calls ReportCounted.
 func (m *Metrics) Count(ctx context.Context, name string, n int64) {
 	m.Counter(name).Add(n)
-	if name == connector.SkippedCounter {
-		health.DropsOf(ctx, health.Skipped).Add(n)
-	}
+	ReportCounted(ctx, name, n)
 }
 
 // Each calls fn with each named counter.
@@ -225,6 +223,3 @@ func (h *Histogram) Quantile(q float64) int64 {
 	}
 	return 0
 }
-
-// WrongTimeUnitCounter counts the records of a source or an assigner whose timestamps seem not to be milliseconds.
-const WrongTimeUnitCounter = "recordsWithWrongTimeUnit"

@@ -38,7 +38,8 @@ type Tracker struct {
 
 	ticked    int64
 	hasTicked bool
-	ahead     int64
+	// ahead and lastAhead are the results of Ahead and LastAhead.
+	ahead, lastAhead int64
 	// caughtUp is the function of Confirm, or nil.
 	caughtUp func(split string) (time.Time, bool)
 	// idleChecked is when caughtUp was last called for the idle splits.
@@ -226,6 +227,7 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 		for _, t := range times[:step.Taken] {
 			if t > far {
 				s.ahead++
+				s.lastAhead = t
 			}
 		}
 	}
@@ -248,6 +250,9 @@ func (s *Tracker) LastBatch() Batch { return s.lastBatch }
 // Ahead returns the number of records so far that were more than an hour ahead of the wall clock,
 // whether or not they advanced the watermark.
 func (s *Tracker) Ahead() int64 { return s.ahead }
+
+// LastAhead returns the event time of the last record that Ahead has counted.
+func (s *Tracker) LastAhead() int64 { return s.lastAhead }
 
 // offer passes the records that may advance the watermark to the generator. It returns the highest
 // timestamp of the whole batch.

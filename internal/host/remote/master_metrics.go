@@ -51,6 +51,7 @@ type masterMetrics struct {
 	// collecting guards the remaining fields. It is never acquired while mu is held.
 	collecting sync.Mutex
 	stalls     *stall.Detector
+	partners   *observe.PartnerWatch
 	loggedRule string
 	loggedAt   time.Time
 }
@@ -59,7 +60,7 @@ func newMasterMetrics(job *Job, layout *graph.Layout, parallelism []int, monitor
 	m := &masterMetrics{
 		job: job, log: log, health: monitor, recorder: observe.NewRecorder(time.Now), stalls: stall.NewDetector(log),
 		interval: time.Duration(progressEvery(layout, parallelism)) * metricsInterval, complete: make(chan struct{}, 1),
-		plan: &graph.Plan{Job: job.Graph.Job}, central: map[string]*stage.Metrics{},
+		partners: observe.NewPartnerWatch(log), plan: &graph.Plan{Job: job.Graph.Job}, central: map[string]*stage.Metrics{},
 		subtasks: map[stage.TaskID]*progress{}, reported: map[stage.TaskID]bool{},
 	}
 	byStage := layout.ByStage(parallelism)
@@ -150,7 +151,9 @@ func (m *masterMetrics) collect() []byte {
 	s := m.state()
 	if s.Metrics != nil && s.Restore == nil {
 		s.Stalls = m.stalls.Check(m.job.Graph, s.Metrics, time.Now())
+		m.partners.Check(m.job.Graph.Nodes, s.Metrics, time.Now())
 	}
+	s.Partnerless = m.partners.Partnerless()
 	m.recorder.Attach(func() observe.State { return s })
 	summary := m.recorder.Summary()
 	summary.Report.SavepointDir = m.job.Checkpoint.SavepointDir

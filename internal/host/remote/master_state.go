@@ -63,9 +63,7 @@ func (p *progress) addTo(s *observe.State, of *graph.Stage, metrics map[string][
 			o.Watermark = math.MinInt64
 		}
 		metrics[n.ID] = append(metrics[n.ID], o.metrics())
-		s.Late[n.ID], s.RecordsLate = s.Late[n.ID]+o.DroppedLate, s.RecordsLate+o.DroppedLate
-		s.Skipped[n.ID] += o.UnexpectedSkips
-		s.RecordsSkipped += o.Skipped
+		s.Reasons[n.ID] = s.Reasons[n.ID].Plus(o.Reasons)
 		if o.Memory != nil {
 			s.Memory.ByOperator[n.ID] += *o.Memory
 		}

@@ -58,8 +58,9 @@ type operatorProgress struct {
 	Gauges                   []gaugeValue          `json:",omitzero"`
 	Function                 stage.FunctionValues  `json:",omitzero"`
 	Taps                     []tapCount            `json:",omitzero"`
-	DroppedLate, Skipped     int64                 `json:",omitzero"`
-	UnexpectedSkips          int64                 `json:",omitzero"`
+	Search                   *stage.PartnerSearch  `json:",omitzero"`
+	// Reasons are those of the whole process, and zero except in one of its subtasks.
+	Reasons health.Counts `json:",omitzero"`
 	// Memory is nil for an operator without keyed state.
 	Memory *int64 `json:",omitzero"`
 }
@@ -81,6 +82,7 @@ func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgre
 		TableRows: m.TableRows.Load(), Slowest: m.Slowest.Load(), Counters: map[string]int64{}, Function: m.Function.Values(),
 	}
 	p.Waiting = m.Waiting.Load()
+	p.Search = m.Search.Load()
 	m.Each(func(name string, value int64) { p.Counters[name] = value })
 	for id, value := range m.Gauges() {
 		p.Gauges = append(p.Gauges, gaugeValue{id, value})
@@ -107,6 +109,7 @@ func (p operatorProgress) metrics() *stage.Metrics {
 	m.TableRows.Store(p.TableRows)
 	m.Slowest.Store(p.Slowest)
 	m.Waiting.Store(p.Waiting)
+	m.Search.Store(p.Search)
 	for name, value := range p.Counters {
 		m.Counter(name).Store(value)
 	}

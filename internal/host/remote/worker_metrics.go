@@ -190,8 +190,7 @@ func (t *hostTask) progress(b *builtTask) taskProgress {
 		}
 		return all
 	}
-	late, skipped := monitor.DroppedByOperator(health.Late), monitor.DroppedByOperator(health.Skipped)
-	unexpectedSkips := monitor.UnexpectedByOperator(health.Skipped)
+	reasons := monitor.Counts()
 	for _, s := range b.subtasks {
 		p := &progress{
 			Of: s.id, Retries: retriesOf(s.stage, monitor), Operators: map[string]operatorProgress{},
@@ -200,8 +199,7 @@ func (t *hostTask) progress(b *builtTask) taskProgress {
 		for _, n := range s.stage.Nodes {
 			o := copyMetrics(t.workers.job.Graph, n, s.metrics[n.ID])
 			if s.isFirst() {
-				o.DroppedLate, o.Skipped = late[n.ID], skipped[n.ID]
-				o.UnexpectedSkips = unexpectedSkips[n.ID]
+				o.Reasons = reasons[n.ID]
 			}
 			p.Operators[n.ID] = o
 		}

@@ -23,7 +23,18 @@ func (r reporter) Decline(_ stage.TaskID, id int64, err error) {
 	r.report(report{Decline: newFailure(id, err)})
 }
 
-func (r reporter) Ended(stage.TaskID) { r.report(report{Ended: true}) }
+func (r reporter) Ended(stage.TaskID) {
+	// A short job ends before its first regular report, but the master must see whether a join has found a pair.
+	if b := r.host.built.Load(); b != nil && r.runsJoin() {
+		r.host.reports.send(report{Progress: r.host.progress(b).withMemory(b.pool.Usage())})
+	}
+	r.report(report{Ended: true})
+}
+
+func (r reporter) runsJoin() bool {
+	head := r.metrics[r.stage.ID] // An operator with two inputs heads its stage.
+	return head.Search.Load() != nil || head.CounterValue(stage.PairsCounter) > 0
+}
 
 func (r reporter) Fail(err error) { r.host.fail(err) }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -79,6 +80,8 @@ type caller struct {
 	check func(erased.Ref) error
 	// failures is the side output of stream.AsyncFailuresTo, or nil.
 	failures *stage.Emitter
+	// failed counts the records of that side output. It is nil before the first.
+	failed *stage.Tally
 	// undelivered is the error for the first failure that could not be set aside.
 	undelivered error
 }
@@ -145,6 +148,10 @@ func (o *caller) Deliver(r Record, outcome Outcome) {
 		o.kit.Main.Emit(out, at.event)
 	case o.failures.Connected():
 		o.failures.Emit(o.spec.failures.Wrap(in, outcome), at.event)
+		if o.failed == nil {
+			o.failed = o.kit.Context.Tally(health.FailedToSideOutput)
+		}
+		o.failed.Add(1, nil)
 	default:
 		if err := o.kit.Context.Divert(o.badRecord(r, outcome.Err)); err != nil {
 			o.undelivered = o.Describe(r, err)

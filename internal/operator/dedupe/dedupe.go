@@ -15,11 +15,11 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -96,7 +96,7 @@ type dedupeOp struct {
 	operator.Keyed
 	spec       *spec
 	filter     *filter
-	duplicates *atomic.Int64
+	duplicates *stage.Tally
 	late       operator.Late
 }
 
@@ -112,7 +112,7 @@ func (o *dedupeOp) DeclareStates(r *state.Registry) (operator.States, error) {
 
 func (o *dedupeOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
-	o.duplicates = c.Metrics.Counter("duplicatesDropped")
+	o.duplicates = c.Tally(health.Duplicate).Exported()
 	if o.spec.eventTime {
 		o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s",
 			"stream.AllowedLateness, or stream.LateTo")
@@ -174,7 +174,7 @@ func (o *dedupeOp) receive(b *stage.Rows) error {
 		}
 	}
 	o.EndBatch()
-	o.duplicates.Add(duplicates)
+	o.duplicates.Add(duplicates, nil)
 	return o.Main.Err()
 }
 

@@ -198,7 +198,7 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	o.idle = o.splits.Idle() || idleWithInput || passedOver
 	o.progress.noteWatermark(c, o.splits.Advanced())
 	o.lag.update(c, wm, o.idle, inputIdle)
-	o.ahead.publish(c.Metrics, o.splits)
+	o.ahead.publish(c, o.splits)
 	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
 	o.warnIfStanding()
 	return wm, o.idle
@@ -230,7 +230,7 @@ func (o *assignerOp) quietClock() int64 {
 }
 
 func (o *assignerOp) EndInput() error {
-	o.ahead.publish(o.Context.Metrics, o.splits)
+	o.ahead.publish(o.Context, o.splits)
 	o.Context.Metrics.Slowest.Store(nil)
 	return nil
 }

@@ -3,7 +3,6 @@ package endpoint
 import (
 	"math"
 	"slices"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
@@ -18,13 +17,12 @@ import (
 type sinkTimes struct {
 	snapshot.Published
 	c *stage.Context
-	// from is the time of --publish-from. Without the flag it is math.MinInt64, and held is nil.
-	from          int64
-	held          *atomic.Int64
-	warnedUntimed bool
+	// from is the time of --publish-from. Without the flag it is math.MinInt64, and the tallies are nil.
+	from                  int64
+	held, heldAfterWarmUp *stage.Tally
+	warnedUntimed         bool
 	// backfills is true if a restore has reset event time after the warm-up.
 	backfills bool
-	skipped   *health.Drops
 }
 
 func newSinkTimes(c *stage.Context) sinkTimes {
@@ -33,8 +31,9 @@ func newSinkTimes(c *stage.Context) sinkTimes {
 		s.Published = *c.Restore.Published
 	}
 	if c.PublishFrom != nil {
-		s.from, s.held = *c.PublishFrom, c.Metrics.Counter("recordsHeldBack")
-		s.backfills, s.skipped = s.Newest >= s.from && s.Watermark == math.MinInt64, health.DropsOf(c.Context, health.Skipped)
+		s.from, s.held = *c.PublishFrom, c.Tally(health.HeldBack).Exported()
+		s.heldAfterWarmUp = c.Tally(health.HeldBackAfterWarmUp)
+		s.backfills = s.Newest >= s.from && s.Watermark == math.MinInt64
 	}
 	return s
 }
@@ -73,15 +72,15 @@ func (s *sinkTimes) measure(times []int64) (held int) {
 // countHeld counts the n results of a batch that are held back. After the warm-up it also warns,
 // because the replaced job may never have seen their records.
 func (s *sinkTimes) countHeld(times []int64, n int64) {
-	s.held.Add(n)
 	if s.Watermark < s.from && !s.backfills {
+		s.held.Add(n, nil)
 		return
 	}
-	if s.skipped.NeedsExample() {
-		s.skipped.SetExample("a result at "+humanize.EventTime(times[slices.IndexFunc(times, s.holds)]),
-			"--publish-from "+humanize.EventTime(s.from)+" also holds back late and backfilled results after the warm-up; to publish such results, restart with an earlier --publish-from")
-	}
-	s.skipped.Add(n)
+	s.heldAfterWarmUp.Add(n, func() (string, string) {
+		return "a result at " + humanize.EventTime(times[slices.IndexFunc(times, s.holds)]),
+			"--publish-from " + humanize.EventTime(s.from) + " also holds back late and backfilled results after the " +
+				"warm-up; to publish such results, restart with an earlier --publish-from"
+	})
 }
 
 // admit returns the results of a batch that the sink writes. It does not change the batch, which

@@ -288,7 +288,7 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 		o.warnedNoSplits = true
 		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
 	}
-	o.ahead.publish(o.Context.Metrics, o.splits)
+	o.ahead.publish(o.Context, o.splits)
 	o.warnIfStanding()
 	wm, idle := o.shared.advance(o.splits, o.timeLimit(reading))
 	// A subtask also gets new watermarks without a generator, as when it follows other subtasks or the clock.

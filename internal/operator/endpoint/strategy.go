@@ -42,17 +42,6 @@ func newTracker(s watermark.Strategy[erased.Opaque]) *splittime.Tracker {
 	return (*splittime.Tracker)(watermark.NewSplits(s))
 }
 
-// aheadCount is the number of records that the counter recordsAhead already includes.
-type aheadCount int64
-
-// publish adds the records that the tracker has counted since the last call.
-func (a *aheadCount) publish(m *stage.Metrics, splits *splittime.Tracker) {
-	if n := aheadCount(splits.Ahead()); n > *a {
-		m.Counter("recordsAhead").Add(int64(n - *a))
-		*a = n
-	}
-}
-
 // publishSlowest stores the slowest split in the metrics, for the warning about event time that stands still.
 func publishSlowest(m *stage.Metrics, slowest stage.SlowestSplit, active bool) {
 	if !active {

@@ -53,7 +53,7 @@ func checkTimeUnit(c *stage.Context, s *watermark.Strategy[erased.Opaque], times
 			wrong++
 		}
 	}
-	c.Metrics.Counter(stage.WrongTimeUnitCounter).Add(wrong)
+	c.Tally(health.WrongTimeUnit).Add(wrong, nil)
 	if !health.FirstTime(c.Context, "timestamps in "+unit) {
 		return
 	}

@@ -27,7 +27,7 @@ type Call struct {
 	// mayVisit is true where EachKey is allowed.
 	mayVisit bool
 	// skipped counts the records for side outputs without a consumer, nil before the first.
-	skipped *health.Drops
+	skipped *stage.Tally
 }
 
 func (c *Call) setKey(key erased.Ref) { c.keyed.Keys().Set(c.key, key) }
@@ -79,14 +79,14 @@ func (c *Call) Side(tag string, nilPointer any) *stage.Emitter {
 // skip reports a record for a side output that nothing consumes.
 func (c *Call) skip(tag string) {
 	if c.skipped == nil {
-		c.skipped = health.DropsOf(c.Op.Context.Context, health.Skipped)
+		c.skipped = c.Op.Context.Tally(health.NoConsumer)
 	}
-	if c.skipped.NeedsExample() {
+	c.skipped.Add(1, func() (string, string) {
 		var key any
 		if c.keyed != nil {
 			key = c.keyed.Keys().Value(c.key)
 		}
-		c.skipped.SetExample(operator.DescribeRecord(key, c.Time), fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", tag))
-	}
-	c.skipped.Add(1)
+		return operator.DescribeRecord(key, c.Time),
+			fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", tag)
+	})
 }

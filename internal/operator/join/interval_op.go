@@ -22,7 +22,8 @@ type intervalOp struct {
 	emit  emitFunc
 	sides [2]intervalSide
 	// logs is nil if all keys are always in the store.
-	logs *intervalLogs
+	logs  *intervalLogs
+	pairs operator.Pairs
 }
 
 // intervalSide is one input of an interval join.
@@ -103,6 +104,7 @@ func (o *intervalOp) Open(c *stage.Context) error {
 			o.In[input].Receive = func(rows *stage.Rows) error { return o.route(input, rows, toStore) }
 		}
 	}
+	o.CountPairs(&o.pairs, true)
 	if err := restore.finish(); err != nil {
 		return err
 	}
@@ -115,6 +117,7 @@ func (o *intervalOp) Open(c *stage.Context) error {
 // Advance implements stage.Operator.
 func (o *intervalOp) Advance(wm int64, budget int) (more bool, err error) {
 	o.Announce(wm)
+	o.pairs.Searched = operator.Shift(o.Watermark, -1-max(o.sides[0].keep, o.sides[1].keep))
 	o.expireLogs()
 	o.shrinkIndexAfterPeak()
 	return o.Keyed.Advance(wm, budget)
@@ -184,6 +187,7 @@ func (o *intervalOp) add(input int, v erased.Ref, ts int64) error {
 
 // emitPair emits the result for a new record of an input and a stored partner, given their event times.
 func (o *intervalOp) emitPair(input int, v, partner erased.Ref, ts, partnerTime int64) error {
+	o.pairs.Found++
 	if input == 0 {
 		return o.emit(v, partner, 0, ts, o.spec.resultTime(ts, partnerTime))
 	}
@@ -220,6 +224,7 @@ func (o *intervalOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 		pair[input], err = line.Get(unmatched)
 		line.RemoveFirst()
 		if err == nil {
+			o.pairs.Alone++
 			err = o.emit(pair[0], pair[1], input, ts, o.spec.resultTime(ts, at))
 		}
 		if err != nil {

@@ -2,6 +2,7 @@ package join
 
 import (
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -16,6 +17,13 @@ type lateInput struct {
 func newLateInput(o *operator.Keyed, input int, tags [2]string) lateInput {
 	missed := "it arrived on the " + declare.InputNames[input] + " stream after the watermark %s"
 	return lateInput{o.NewLate(tags[input], missed, "stream."+declare.LateOptions[input]), input}
+}
+
+// newLateVersions returns the second input of a temporal join, whose late records are applied and not dropped.
+func newLateVersions(o *operator.Keyed, tags [2]string) lateInput {
+	const missed = "it arrived after the records up to %s had been joined, and applies only to later records"
+	const remedy = "to receive late versions, use stream.LateSecondTo and stream.SideOutput"
+	return lateInput{o.NewLateAs(health.LateVersion, tags[1], missed, remedy), 1}
 }
 
 func (l *lateInput) reject(v erased.Ref, ts, watermark int64) error {

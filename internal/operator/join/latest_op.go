@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
@@ -32,10 +33,17 @@ type latestOp struct {
 	// value holds the value that is being joined.
 	value   erased.Ref
 	results latestResults
+	// unmatched reports the records that give no result.
+	unmatched *stage.Tally
+	pairs     operator.Pairs
 	// now is the processing time of the current batch of the first input.
 	now int64
 	end latestEnd
 }
+
+// longestSearch is the wait of a minute, after which a join without any pair has had the time to find one. Records may
+// wait forever, which would hide wrong keys forever.
+const longestSearch lookupSpan = 60_000
 
 // latestEnd is the progress of a latest join towards the end of its input.
 type latestEnd struct {
@@ -58,19 +66,15 @@ func (e *latestEnd) holds(c *stage.Context) bool {
 	return e.waitingKeys > 0
 }
 
-// latestResults assigns the times of results, and reports the records that give none.
+// latestResults assigns the times of results.
 type latestResults struct {
 	// sent is at least the last watermark before the final one that the operator has passed on.
-	sent              int64
-	raised, unmatched *atomic.Int64
-	drops             *health.Drops
+	sent   int64
+	raised *atomic.Int64
 }
 
 func newLatestResults(c *stage.Context, watermark int64) latestResults {
-	return latestResults{
-		sent: watermark, raised: c.Metrics.Counter("resultTimesRaised"), unmatched: c.Metrics.Counter(lookupUnmatched),
-		drops: health.DropsOf(c.Context, health.Skipped),
-	}
+	return latestResults{sent: watermark, raised: c.Metrics.Counter("resultTimesRaised")}
 }
 
 // time returns the event time of the result for a record at ts.
@@ -80,11 +84,6 @@ func (r *latestResults) time(ts int64) int64 {
 	}
 	r.raised.Add(1)
 	return r.sent + 1
-}
-
-func (r *latestResults) describeUnmatched(key any, ts int64, wait lookupSpan) {
-	r.drops.SetExample(operator.DescribeRecord(key, ts), fmt.Sprintf("the second stream had no value for its key (wait: %v); "+
-		"wait longer with stream.WaitForValue, or keep such records with stream.LeftLatestJoin", wait))
 }
 
 func (o *latestOp) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -107,6 +106,8 @@ func (o *latestOp) DeclareStates(r *state.Registry) (operator.States, error) {
 func (o *latestOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
 	o.results, o.end.counted = newLatestResults(c, o.Watermark), c.Restore == nil
+	o.unmatched = o.DeferredTally(health.NoValue).Exported()
+	o.CountLookups(&o.pairs, time.Duration(min(o.spec.wait, longestSearch))*time.Millisecond)
 	if _, changed := o.ChangedDetail("waiting"); err != nil || !changed {
 		return err
 	}
@@ -200,15 +201,19 @@ func (o *latestOp) addValue(rows *stage.Rows, i int) error {
 
 // emit emits the result for a record. b is nil if there is no value.
 func (o *latestOp) emit(a, b erased.Ref, ts int64) error {
-	if !b.IsNil() || o.spec.outer[0] {
-		return o.emitPair(a, b, 0, ts, o.results.time(ts))
+	switch {
+	case !b.IsNil():
+		o.pairs.Found++
+	case o.spec.outer[0]:
+		o.pairs.Alone++
+	default:
+		o.unmatched.Defer(1, func() (string, string) {
+			return operator.DescribeRecord(o.CurrentKey(), ts), fmt.Sprintf("the second stream had no value for its key "+
+				"(wait: %v); wait longer with stream.WaitForValue, or keep such records with stream.LeftLatestJoin", o.spec.wait)
+		})
+		return nil
 	}
-	o.results.unmatched.Add(1)
-	if o.results.drops.NeedsExample() {
-		o.results.describeUnmatched(o.CurrentKey(), ts, o.spec.wait)
-	}
-	o.results.drops.Add(1)
-	return nil
+	return o.emitPair(a, b, 0, ts, o.results.time(ts))
 }
 
 // release ends the wait of the records that arrived up to and including a time. If hasValue is true,

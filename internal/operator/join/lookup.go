@@ -49,6 +49,3 @@ func (s lookupSpan) String() string {
 	}
 	return (time.Duration(s) * time.Millisecond).String()
 }
-
-// lookupUnmatched is the counter of the records for which an inner join has found no value.
-const lookupUnmatched = "recordsUnmatched"

@@ -3,11 +3,11 @@ package join
 import (
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -69,7 +69,8 @@ type temporalOp struct {
 	records, versions *timeline.Records
 	table             temporalVersions
 	late              [2]lateInput
-	unmatched         *atomic.Int64
+	unmatched         *stage.Tally
+	pairs             operator.Pairs
 }
 
 // temporalVersions is the versions of the current key. The note of a deletion is 1.
@@ -128,11 +129,9 @@ func (o *temporalOp) DeclareStates(r *state.Registry) (operator.States, error) {
 
 func (o *temporalOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
-	for i := range o.late {
-		o.late[i] = newLateInput(&o.Keyed, i, o.spec.lateTags)
-	}
-	o.late[1].Drops = nil // Late versions are not dropped.
-	o.unmatched = c.Metrics.Counter(lookupUnmatched)
+	o.late = [2]lateInput{newLateInput(&o.Keyed, 0, o.spec.lateTags), newLateVersions(&o.Keyed, o.spec.lateTags)}
+	o.unmatched = o.DeferredTally(health.NoVersion).Exported()
+	o.CountPairs(&o.pairs, true)
 	if _, changed := o.ChangedDetail("versions"); err != nil || !changed {
 		return err
 	}
@@ -181,17 +180,32 @@ func (o *temporalOp) scheduleVersions() {
 }
 
 // emit joins a record. No earlier record of its key may be waiting.
-func (o *temporalOp) emit(a erased.Ref, ts int64) (err error) {
-	var b erased.Ref
-	if it := o.table.advance(ts); it != nil {
-		if b, err = o.versions.Get(it); err != nil {
-			return err
-		}
-	} else if !o.spec.outer[0] {
-		o.unmatched.Add(1)
-		return nil
+func (o *temporalOp) emit(a erased.Ref, ts int64) error {
+	it := o.table.advance(ts)
+	if it == nil {
+		return o.emitUnmatched(a, ts)
 	}
+	b, err := o.versions.Get(it)
+	if err != nil {
+		return err
+	}
+	o.pairs.Found++
 	return o.emitPair(a, b, 0, ts, ts)
+}
+
+// emitUnmatched handles a record for which no version is valid.
+func (o *temporalOp) emitUnmatched(a erased.Ref, ts int64) error {
+	o.pairs.Searched = max(o.pairs.Searched, ts)
+	if o.spec.outer[0] {
+		o.pairs.Alone++
+		return o.emitPair(a, erased.Ref{}, 0, ts, ts)
+	}
+	o.unmatched.Defer(1, func() (string, string) {
+		return operator.DescribeRecord(o.CurrentKey(), ts), fmt.Sprintf("the second stream had no version for its key "+
+			"at that time (retention: %v); check that both streams use the same key, raise the retention if versions "+
+			"are rarer than that, or keep such records with stream.LeftTemporalJoin", o.spec.retention)
+	})
+	return nil
 }
 
 // onTimer joins the records up to at. It then removes the versions that neither a waiting record

@@ -32,6 +32,8 @@ type matchOp struct {
 	waiting  *timeline.Records
 	captured records
 	late     operator.Late
+	// expired counts the partial matches that time out.
+	expired *stage.Tally
 	// timedOut and shed are nil without their options.
 	timedOut, shed *stage.Emitter
 
@@ -71,6 +73,7 @@ func (o *matchOp) Open(c *stage.Context) error {
 	o.matcher = matcher.NewMatcher(s.program, o, o.timedOut.Connected())
 	err := o.Keyed.Open(c)
 	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched", "stream.LateTo")
+	o.expired = o.DeferredTally(health.TimedOut)
 	o.sent, o.horizon = o.Watermark, math.MaxInt64
 	if err == nil {
 		err = o.openQueue()
@@ -192,7 +195,7 @@ func (o *matchOp) matchAt(at int64) {
 		}
 	}
 	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
-		m.Expire(at)
+		o.expired.Defer(m.Expire(at), nil)
 		o.resultTime = o.sent + 1
 		m.Finish()
 	}
@@ -201,7 +204,7 @@ func (o *matchOp) matchAt(at int64) {
 // expire begins the work of the current key at a time.
 func (o *matchOp) expire(at int64) {
 	o.resultTime, o.Context.Current.Timer = at, at
-	o.matcher.Expire(at)
+	o.expired.Defer(o.matcher.Expire(at), nil)
 }
 
 // setCurrent chooses the record that conditions see and failures name.
@@ -247,8 +250,8 @@ func (s *spec) overLimit(c *stage.Context, m *matcher.Matcher, key any, at int64
 		return fmt.Errorf("%s: %s; with stream.ShedTo the job continues without the matches of such a key", cause, remedy)
 	}
 	c.Metrics.Counter("matchesShed").Add(int64(partial + held))
-	drops := health.DropsOf(c.Context, health.Skipped)
-	drops.SetExample(operator.DescribeRecord(key, at), fmt.Sprintf("%s; they were shed to the tag %q: %s", cause, s.shedTag, remedy))
-	drops.Add(int64(m.Shed(emit)))
+	c.Tally(health.Shed).Add(int64(m.Shed(emit)), func() (string, string) {
+		return operator.DescribeRecord(key, at), fmt.Sprintf("%s; they were shed to the tag %q: %s", cause, s.shedTag, remedy)
+	})
 	return nil
 }

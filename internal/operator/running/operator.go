@@ -2,7 +2,6 @@ package running
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
@@ -62,9 +61,8 @@ type runningOp struct {
 	// true, so that other jobs do not pay for it.
 	pending state.Value[int64]
 	defers  bool
-	// counter and drops report the values that are left out. They are nil before the first.
-	counter *atomic.Int64
-	drops   *health.Drops
+	// notNumbers reports the values that are left out. It is nil before the first.
+	notNumbers *stage.Tally
 }
 
 func (o *runningOp) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -186,14 +184,11 @@ func (o *runningOp) Advance(wm int64, budget int) (more bool, err error) {
 
 // reportSkipped counts and logs the values that the fold has left out.
 func (o *runningOp) reportSkipped(ts int64) {
-	c := o.Context
-	if o.counter == nil {
-		o.counter, o.drops = c.Metrics.Counter("valuesLeftOut"), health.DropsOf(c.Context, health.Skipped)
+	if o.notNumbers == nil {
+		o.notNumbers = o.Context.Tally(health.NotANumber)
 	}
-	if o.drops.NeedsExample() {
-		o.drops.SetExample(operator.DescribeRecord(o.CurrentKey(), ts), "the operator leaves out values that are not numbers")
-	}
-	o.counter.Add(o.env.skipped)
-	o.drops.Add(o.env.skipped)
+	o.notNumbers.Add(o.env.skipped, func() (string, string) {
+		return operator.DescribeRecord(o.CurrentKey(), ts), "the operator leaves out values that are not numbers"
+	})
 	o.env.skipped = 0
 }

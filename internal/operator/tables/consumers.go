@@ -5,6 +5,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -57,11 +58,20 @@ func Enrich(c *declare.Call, t *Table, out *erased.Type, enrich func(record, row
 	c.Load, c.Lookup = graph.LoadSecondFirst, true
 	c.TakeLoadFirstAtEachStart()
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
-		result := out.NewPadded()
+		result, pairs := out.NewPadded(), new(operator.Pairs)
+		k.open = func() error {
+			k.CountLookups(pairs, 0)
+			return nil
+		}
 		k.In[0].Receive = k.Loop(func(records *stage.Rows, i int) error {
 			row, err := rows.get()
 			if err != nil {
 				return err
+			}
+			if row.IsNil() {
+				pairs.Alone++
+			} else {
+				pairs.Found++
 			}
 			return k.Context.Try(func() error {
 				enrich(records.Val(i), row, result)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/window"
 )
@@ -87,6 +88,7 @@ func Join[A, B, Out any](c *declare.Call, w window.Assigner, join func(A, B) Out
 				return nil
 			})
 		}
+		r.op.pairs = new(operator.Pairs)
 		return func() error { return r.eachPair(pair) }
 	}, declare.StorableOf[A](), declare.StorableOf[B]())
 }

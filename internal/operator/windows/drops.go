@@ -16,9 +16,9 @@ import (
 
 // drops reports the records of one input that are in no result. Its methods concern the current key.
 type drops struct {
-	op      *operator.Keyed
-	late    operator.Late
-	skipped *health.Drops
+	op                        *operator.Keyed
+	late                      operator.Late
+	gaps, notNumbers, unfired *stage.Tally
 }
 
 func (s *spec) newDrops(op *operator.Keyed, input int) drops {
@@ -28,28 +28,24 @@ func (s *spec) newDrops(op *operator.Keyed, input int) drops {
 	}
 	late := op.NewLate(s.lateTags[input], "its windows had closed at the watermark %s",
 		"stream.AllowedLateness, or stream."+option)
-	return drops{op, late, health.DropsOf(op.Context.Context, health.Skipped)}
+	c := op.Context
+	return drops{op, late, c.Tally(health.InNoWindow), c.Tally(health.NotANumber), c.Tally(health.NeverFired)}
 }
 
 // inNoWindow reports a record in the gap between two windows.
 func (d *drops) inNoWindow(ts int64) {
-	d.op.Context.Metrics.Counter("recordsInNoWindow").Add(1)
-	if d.skipped.NeedsExample() {
-		d.skipped.SetExample(operator.DescribeRecord(d.op.CurrentKey(), ts), "it is in no window, because the slide is larger than the window size")
-	}
-	d.skipped.Add(1)
+	d.gaps.Add(1, func() (string, string) {
+		return operator.DescribeRecord(d.op.CurrentKey(), ts),
+			"it is in no window, because the slide is larger than the window size"
+	})
 }
 
 // leftOut reports the values that the accumulator of a window has ignored.
 func (d *drops) leftOut(w window.Span, n int64) {
-	if n <= 0 {
-		return
-	}
-	d.op.Context.Metrics.Counter("valuesLeftOut").Add(n)
-	if d.skipped.NeedsExample() {
-		d.skipped.SetExample(fmt.Sprintf("key %s in window %v", printable.Value(d.op.CurrentKey()), w), "the aggregate leaves out values that are not numbers")
-	}
-	d.skipped.Add(n)
+	d.notNumbers.Add(n, func() (string, string) {
+		return fmt.Sprintf("key %s in window %v", printable.Value(d.op.CurrentKey()), w),
+			"the aggregate leaves out values that are not numbers"
+	})
 }
 
 // reportReopening counts and logs the records of a batch that reopen expired windows.
@@ -58,13 +54,11 @@ func reportReopening(o *operator.Keyed, x *general.Expiry, rows *stage.Rows) {
 	if n == 0 {
 		return
 	}
-	o.Context.Metrics.Counter("recordsInReopenedWindows").Add(int64(n))
-	report := health.DropsOf(o.Context.Context, health.Reopening)
-	if report.NeedsExample() {
-		report.SetExample(operator.DescribeRecord(o.Keys().Value(rows.Key(first)), rows.Times[first]), "the windows up to "+humanize.EventTime(x.Removed)+
-			" had closed before a restore, and a new source or a restart after a drain opens them again; pass stream.KeepWindowsClosed to make such records late")
-	}
-	report.Add(int64(n))
+	o.Context.Tally(health.Reopening).Add(int64(n), func() (string, string) {
+		return operator.DescribeRecord(o.Keys().Value(rows.Key(first)), rows.Times[first]),
+			"the windows up to " + humanize.EventTime(x.Removed) + " had closed before a restore, and a new source or " +
+				"a restart after a drain opens them again; pass stream.KeepWindowsClosed to make such records late"
+	})
 }
 
 // withTimeRemedy adds the remedy to an error about a record without an event time.

@@ -19,6 +19,8 @@ import (
 // generalOp is the operator of all windows that paneOp does not run.
 type generalOp struct {
 	base
+	// pairs is nil unless the operator is a window join.
+	pairs  *operator.Pairs
 	bind   binder
 	engine *general.Engine
 	// bind sets contents and inputs.
@@ -65,6 +67,9 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 func (o *generalOp) Open(c *stage.Context) error {
 	if err := o.base.Open(c); err != nil {
 		return err
+	}
+	if o.pairs != nil {
+		o.CountPairs(o.pairs, o.end.eventTime)
 	}
 	o.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
 	switch stored, changed := o.ChangedDetail(o.engine.Field().Name); {
@@ -131,15 +136,7 @@ func (o *generalOp) onTimer(key erased.Ref, domain entry.Domain, at int64) (err 
 
 // CountUnfired implements general.Host.
 func (o *generalOp) CountUnfired(w window.Span, n int64) {
-	if n == 0 {
-		return
-	}
-	o.Context.Metrics.Counter("recordsNeverFired").Add(n)
-	skipped := o.inputs[0].drops.skipped
-	if skipped.NeedsExample() {
-		skipped.SetExample(o.describeUnfired(w))
-	}
-	skipped.Add(n)
+	o.inputs[0].drops.unfired.Add(n, func() (string, string) { return o.describeUnfired(w) })
 }
 
 // otherTriggerNote follows the advice to replace a trigger, which a restore refuses.

@@ -144,12 +144,26 @@ func (l *lease) require() {
 // window only once.
 const maxDecodedPartners = 1 << 20
 
+// noteWithoutPair records how far the search for partners has come when a window fires without a pair.
+func (r *records) noteWithoutPair() {
+	o := r.op
+	switch last := r.firing.Window.End - 1; {
+	case !o.end.eventTime:
+		o.pairs.Searched = o.Context.Now()
+	case last <= o.Watermark: // After an early firing, a partner can still arrive.
+		o.pairs.Searched = max(o.pairs.Searched, last)
+	}
+}
+
 // eachPair calls pair with each record of the first input and each record of the second.
 func (r *records) eachPair(pair func(a, b erased.Ref) error) (err error) {
 	second := r.inputs[1]
-	if r.inputs[0].Count(r.i, r.j) == 0 || second.Count(r.i, r.j) == 0 {
+	pairs := int64(r.inputs[0].Count(r.i, r.j)) * int64(second.Count(r.i, r.j))
+	if pairs == 0 {
+		r.noteWithoutPair()
 		return nil
 	}
+	r.op.pairs.Found += pairs
 	if second.Exceeds(r.i, r.j, maxDecodedPartners) {
 		return r.each(0, func(a erased.Ref) error {
 			return r.each(1, func(b erased.Ref) error { return pair(a, b) })

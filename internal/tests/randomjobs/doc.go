@@ -19,6 +19,7 @@
 //   - Idleness makes a record late only if its own split was idle while another moved on. All input is within its
 //     out-of-orderness bound, so FollowWallClock is the only other excuse. In a scheduled run, no split is idle before its
 //     backlog is read. A third of the plans has a branch that dates records back, which are late whenever it is overtaken.
+//   - Without restarts, each record of Dedupe and of an inner temporal or latest join has one result or one reason.
 //   - Event time does not stall: after each step, the watermarks have reached what the sources allow.
 //
 // # Adding a feature

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -28,6 +29,8 @@ type job struct {
 	// calls delays the stamper of each node, and load the sources that operators load first.
 	calls []delay
 	load  slowStart
+	// reasons reads the reasons of the newest run, by operator.
+	reasons atomic.Pointer[func() map[string]health.Counts]
 }
 
 type output struct {
@@ -120,6 +123,8 @@ type stamper struct {
 
 func (s *stamper) Open(r *stream.Runtime) error {
 	s.slow = s.slow && r.Subtask()%2 == 0
+	ctx := r.Context()
+	s.job.reasons.Store(new(func() map[string]health.Counts { return health.CountsOf(ctx) }))
 	return nil
 }
 

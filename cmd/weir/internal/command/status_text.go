@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 )
 
@@ -54,7 +55,19 @@ func writeStatus(b *strings.Builder, s jobStatus, width int, parts bool) {
 	writeWrapped(b, "", describeTotals(r), width)
 	b.WriteString("\n")
 	writeCalls(b, r, parts)
+	writeBalance(b, r, parts)
 	writeSplits(b, r)
+}
+
+// writeBalance lists the balance of each call or, if parts is true, of each operator. A job of an older release has none.
+func writeBalance(b *strings.Builder, r *rest.Report, parts bool) {
+	operators := r.Operators
+	if !parts {
+		operators = observe.ByCall(r)
+	}
+	if lines := observe.BalanceLines(operators); len(lines) > 0 {
+		b.WriteString("\nRecords since the start:\n  " + strings.Join(lines, "\n  ") + "\n")
+	}
 }
 
 // writeWrapped writes text, escaped and indented, in lines of at most width runes. It does not break

@@ -131,10 +131,11 @@ func (m *Matcher) CanBegin() bool {
 }
 
 // Expire ends the partial matches whose deadline is at or before now. The caller calls it at each
-// Deadline, before it passes the records of that time to Accept.
-func (m *Matcher) Expire(now int64) {
+// Deadline, before it passes the records of that time to Accept. It returns the number of
+// those partial matches that the deadline has not completed.
+func (m *Matcher) Expire(now int64) (timedOut int64) {
 	if at, ok := m.Deadline(); !ok || at > now {
-		return
+		return 0
 	}
 	listed := len(m.Partials)
 	for i := range m.Groups {
@@ -163,11 +164,13 @@ func (m *Matcher) Expire(now int64) {
 			m.hold(Held{p.First, p.Last})
 		} else {
 			m.addReferences(p.Last, -1)
+			timedOut++
 		}
 	}
 	m.Partials = slices.Delete(m.Partials, 0, n)
 	m.emitHeld()
 	m.endPass()
+	return timedOut
 }
 
 // Finish discards the partial matches and emits the matches that waited for them.

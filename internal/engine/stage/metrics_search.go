@@ -1,0 +1,32 @@
+package stage
+
+import "time"
+
+// PairsCounter counts the pairs that a join has found.
+const PairsCounter = "joinPairsFound"
+
+// PartnerSearch is the progress of a join's subtask that has found no pair yet. A published value does not change.
+//
+// No subtask can judge alone whether the join finds nothing, because the matching keys may belong to another. The host
+// therefore combines the searches of all subtasks.
+//
+// A position is an event time, or a processing time if the join does not work in event time.
+type PartnerSearch struct {
+	// First describes the first record of each input.
+	First [2]FirstRecord
+	// Searched is the position up to which records can no longer find a partner.
+	Searched int64
+	// Wait is how long the records at Searched may still wait for a partner, by the wall clock.
+	Wait time.Duration `json:",omitzero"`
+	// Ended is true once both inputs have ended.
+	Ended bool `json:",omitzero"`
+}
+
+// FirstRecord is the first record of one input of a join.
+type FirstRecord struct {
+	// Seen is false if the input has delivered nothing.
+	Seen bool
+	// Key is data of the user. It may appear in the log, but not in the status or in a metric.
+	Key      string
+	Position int64
+}
