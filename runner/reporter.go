@@ -283,7 +283,8 @@ func (r *reporter) noteBalance() {
 	}
 }
 
-// needsExplanation reports whether an operator has a reason, or is a sink that has received nothing, or a join without a pair.
+// needsExplanation reports whether an operator has a reason, or is a sink that has received nothing, or a join
+// without a pair.
 func needsExplanation(o rest.OperatorReport) bool {
 	b := o.Outcomes
 	if b == nil {

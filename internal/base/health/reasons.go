@@ -181,7 +181,8 @@ var descriptions = [Reasons]Description{
 	},
 	TimerDropped: {
 		Name: "timer-dropped", Class: Intended, Counter: "processingTimersDropped",
-		Text: "dropped as a timer at the end of the input", Advice: "Processing-time timers do not fire after the input has ended.",
+		Text:   "dropped as a timer at the end of the input",
+		Advice: "Processing-time timers do not fire after the input has ended.",
 	},
 	HeldBack: {
 		Name: "held-back", Class: Intended, Counter: HeldBackCounter, Text: "held back by --publish-from",

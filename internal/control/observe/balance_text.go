@@ -31,7 +31,8 @@ func BalanceLines(operators []rest.OperatorReport) (lines []string) {
 	}
 	for _, o := range operators {
 		if o.Outcomes != nil {
-			lines = append(lines, fmt.Sprintf("%-*s  %s", width, printable.Line(o.Name), printable.Line(describeBalance(o))))
+			name, balance := printable.Line(o.Name), printable.Line(describeBalance(o))
+			lines = append(lines, fmt.Sprintf("%-*s  %s", width, name, balance))
 		}
 	}
 	return lines

@@ -55,7 +55,8 @@ var (
 			return f.recentShare(format, o, unmatched, unmatched+to.out-from.out)
 		},
 	}
-	lateRule    = dropRule("late-records", "arrive too late", health.Late, func(c health.Counts) int64 { return c[health.Late] })
+	lateRule = dropRule("late-records", "arrive too late", health.Late,
+		func(c health.Counts) int64 { return c[health.Late] })
 	skippedRule = dropRule("skipped-records", "are skipped", health.Skipped, health.Counts.UnexpectedSkips)
 )
 
@@ -69,7 +70,8 @@ func dropRule(name, verb string, reason health.Reason, dropped func(health.Count
 				return 0, ""
 			}
 			input := cmp.Or(o.RateIn, o.RateOut) // A source has only an output.
-			return rate / max(input, rate), fmt.Sprintf("Dropping records: %s %s in %s", recordRate(rate), verb, f.name(o.ID))
+			return rate / max(input, rate),
+				fmt.Sprintf("Dropping records: %s %s in %s", recordRate(rate), verb, f.name(o.ID))
 		},
 	}
 }
@@ -92,7 +94,9 @@ func (f *facts) records(rules ...recordRule) (all []rest.Finding) {
 	for _, rule := range rules {
 		for _, o := range f.Operators {
 			share, summary := rule.measure(f, o)
-			x := rest.Finding{Level: rest.LevelWarning, Rule: rule.name, Operator: o.ID, Summary: summary, Advice: rule.advice}
+			x := rest.Finding{
+				Level: rest.LevelWarning, Rule: rule.name, Operator: o.ID, Summary: summary, Advice: rule.advice,
+			}
 			switch {
 			case share >= rule.threshold:
 				all = append(all, x)

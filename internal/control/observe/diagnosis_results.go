@@ -99,7 +99,7 @@ func (f *facts) whyNothing(n *graph.Node) (why, advice string) {
 	case n.EventTime != graph.UsesEventTime:
 		return which + " and has emitted none", "The operator or its function drops the records, or keeps them in state."
 	}
-	const waits = "Windows, patterns and joins may wait for the watermark, which the source with the oldest event time sets."
+	const waits = "Windows, patterns and joins may wait for the watermark, which the slowest source sets."
 	if at := finite(flow.Watermark); at != nil {
 		return which + " and is at the watermark " + humanize.EventTime(*at), waits
 	}
@@ -111,7 +111,8 @@ func (f *facts) whyNothing(n *graph.Node) (why, advice string) {
 
 // largestReason returns the reason with the most records among those that end a record, and so are not doubtful.
 func largestReason(counts health.Counts) (largest rest.ReasonCount, found bool) {
-	reasons := slices.DeleteFunc(reasonsOf(counts), func(r rest.ReasonCount) bool { return r.Class == string(health.Doubtful) })
+	isDoubtful := func(r rest.ReasonCount) bool { return r.Class == string(health.Doubtful) }
+	reasons := slices.DeleteFunc(reasonsOf(counts), isDoubtful)
 	if len(reasons) == 0 {
 		return largest, false
 	}

@@ -118,5 +118,7 @@ func isOverdue(s stage.PartnerSearch) bool {
 // isLoading reports whether a source of the join is still reading its initial load, which may hold the partners.
 func isLoading(join *graph.Node, metrics map[string][]*stage.Metrics) bool {
 	loads := func(m *stage.Metrics) bool { return m.Gauge(stage.LoadingGauge) > 0 }
-	return slices.ContainsFunc(join.Sources(), func(s *graph.Node) bool { return slices.ContainsFunc(metrics[s.ID], loads) })
+	return slices.ContainsFunc(join.Sources(), func(s *graph.Node) bool {
+		return slices.ContainsFunc(metrics[s.ID], loads)
+	})
 }

@@ -58,7 +58,8 @@ func (s Summary) Encode() string {
 		r.Calls = nil
 		text = s.encode()
 	}
-	if len(text) > maxSummaryText && slices.ContainsFunc(r.Operators, func(o rest.OperatorReport) bool { return o.Outcomes != nil }) {
+	hasBalance := func(o rest.OperatorReport) bool { return o.Outcomes != nil }
+	if len(text) > maxSummaryText && slices.ContainsFunc(r.Operators, hasBalance) {
 		r.Operators = slices.Clone(r.Operators)
 		for i := range r.Operators {
 			r.Operators[i].Outcomes = nil

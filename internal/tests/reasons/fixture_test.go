@@ -153,7 +153,7 @@ func (j *job) background(ctx context.Context, run func(context.Context) error) {
 func startEmbedded(t *testing.T, g *graph.Graph) *job {
 	recorder := observe.NewRecorder(time.Now)
 	j := &job{t: t, report: recorder.Report}
-	engine, err := embedded.New(g, embedded.Options{Parallelism: 2, Logger: j.logger()})
+	engine, err := embedded.New(g, embedded.Options{Parallelism: 2, Logger: j.logger(), Restart: checkpoint.FixedDelay{}})
 	expect.NoError(t, err)
 	j.background(observe.NewContext(t.Context(), recorder), engine.Run)
 	return j

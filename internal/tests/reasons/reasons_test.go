@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,9 +62,12 @@ var (
 var cases = map[health.Reason]reasonCase{
 	health.Late: {want: 4, add: func(in events, id string) { sum(in, id, window.Tumbling(time.Second), 1) }},
 	health.LateToSideOutput: {want: 4, add: func(in events, id string) {
-		discard(stream.SideOutput(sum(in, id, window.Tumbling(time.Second), 1, stream.LateTo(sideTag)), sideTag), id+"-side")
+		out := sum(in, id, window.Tumbling(time.Second), 1, stream.LateTo(sideTag))
+		discard(stream.SideOutput(out, sideTag), id+"-side")
 	}},
-	health.InNoWindow: {want: 8, add: func(in events, id string) { sum(in, id, window.Sliding(time.Second, 2*time.Second), 1) }},
+	health.InNoWindow: {want: 8, add: func(in events, id string) {
+		sum(in, id, window.Sliding(time.Second, 2*time.Second), 1)
+	}},
 	health.NeverFired: {want: 20, needsEnd: true, add: func(in events, id string) { sum(in, id, window.Count(100), 1) }},
 	health.NotANumber: {want: 20, add: func(in events, id string) { sum(in, id, window.Count(1), math.NaN()) }},
 	health.NoVersion: {want: 16, add: func(in events, id string) {
@@ -73,13 +77,16 @@ var cases = map[health.Reason]reasonCase{
 		discard(stream.TemporalJoin(both(stream.Filter(in, never), in), id, time.Hour, firstOf), id+"-out")
 	}},
 	health.NoValue: {want: 20, add: func(in events, id string) {
-		discard(stream.LatestJoin(both(in, stream.Filter(in, never)), id, time.Hour, firstOf, stream.WaitForValue(0)), id+"-out")
+		inputs := both(in, stream.Filter(in, never))
+		discard(stream.LatestJoin(inputs, id, time.Hour, firstOf, stream.WaitForValue(0)), id+"-out")
 	}},
 	health.WithoutPartner: {want: 16, add: func(in events, id string) {
 		discard(stream.LeftIntervalJoin(both(in, stream.Filter(in, never)), id, 0, time.Second, firstOfOuter), id+"-out")
 	}},
-	health.Duplicate: {want: 19, add: func(in events, id string) { discard(stream.Dedupe(byKey(in), id, time.Hour), id+"-out") }},
-	health.TimedOut:  {want: 16, add: func(in events, id string) { match(in, id, time.Second) }},
+	health.Duplicate: {want: 19, add: func(in events, id string) {
+		discard(stream.Dedupe(byKey(in), id, time.Hour), id+"-out")
+	}},
+	health.TimedOut: {want: 16, add: func(in events, id string) { match(in, id, time.Second) }},
 	health.Shed: {want: 16, add: func(in events, id string) {
 		match(in, id, time.Hour, stream.MaxPartialMatches(1), stream.ShedTo(shedTag))
 	}},
@@ -88,7 +95,8 @@ var cases = map[health.Reason]reasonCase{
 	health.FailedToSideOutput: {want: 20, add: func(in events, id string) {
 		fail := func(_ context.Context, e event) (event, error) { return e, errBad }
 		out := stream.AsyncMap(in, id, fail, stream.AsyncFailuresTo(failuresTag))
-		discard(stream.Map(stream.SideOutput(out, failuresTag), func(stream.AsyncFailure[event]) event { return event{} }), id+"-side")
+		failures := stream.SideOutput(out, failuresTag)
+		discard(stream.Map(failures, func(stream.AsyncFailure[event]) event { return event{} }), id+"-side")
 	}},
 	health.Ahead: {want: 20, add: func(in events, id string) {
 		assign(in, id, func(event) time.Time { return time.Now().Add(8 * time.Hour) })
@@ -191,7 +199,8 @@ func TestFailedExpectNamesEachReason(t *testing.T) {
 			}
 			h.End()
 			h.Expect(event{})
-			if line := fmt.Sprintf(`(?m)^  op .* out.*, %d %s(,|$)`, c.want, d.Text); !regexp.MustCompile(line).MatchString(failing.message) {
+			line := fmt.Sprintf(`(?m)^  op .* out.*, %d %s(,|$)`, c.want, d.Text)
+			if !regexp.MustCompile(line).MatchString(failing.message) {
 				t.Errorf("no line matches %q:\n%s", line, failing.message)
 			}
 		})
@@ -250,7 +259,8 @@ func checkTotals(t *testing.T, r rest.Report) {
 	}
 	want := [4]int64{r.Totals.RecordsIn, r.Totals.RecordsOut, r.Totals.RecordsLate, r.Totals.RecordsSkipped}
 	if got != want || skippedColumn != r.Totals.RecordsSkipped {
-		t.Errorf("in, out, late and skipped add up to %v and records-skipped to %d, but the totals are %v", got, skippedColumn, want)
+		t.Errorf("in, out, late and skipped add up to %v and records-skipped to %d, but the totals are %v",
+			got, skippedColumn, want)
 	}
 }
 
@@ -267,4 +277,25 @@ func TestClusterNamesEachReason(t *testing.T) {
 	t.Parallel()
 	j := startOnCluster(t, allCases(t))
 	checkTotals(t, j.await(j.hasAllReasons))
+}
+
+func TestBalancesAddUpToTheTotalsAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		failOnce := func(e event) (event, error) {
+			if calls.Add(1) == inputSize {
+				return e, errBad
+			}
+			return e, nil
+		}
+		j := startEmbedded(t, build(t, func(j *stream.Job) {
+			cases[health.NoValue].add(stream.TryMap(source(j, "in", inputSize, generate), failOnce), "op")
+		}))
+		j.finish()
+		r := j.report()
+		if r.Restarts != 1 || r.Totals.RecordsSkipped <= inputSize {
+			t.Errorf("%d restarts, and the totals %+v", r.Restarts, r.Totals)
+		}
+		checkTotals(t, r)
+	})
 }

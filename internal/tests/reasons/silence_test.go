@@ -137,7 +137,8 @@ func TestFindingNamesTheOperatorAtWhichTheStreamEnds(t *testing.T) {
 			}))
 			r, finding := j.awaitFinding("no-results")
 			want = "No results: `out` has received nothing, and the stream ends at " + want
-			if !strings.HasPrefix(numbers.ReplaceAllString(finding.Summary, " N "), want) || finding.Level != rest.LevelInfo {
+			summary := numbers.ReplaceAllString(finding.Summary, " N ")
+			if !strings.HasPrefix(summary, want) || finding.Level != rest.LevelInfo {
 				t.Errorf("got %+v, want %q", finding, want)
 			}
 			if r.Health.Rule != "healthy" && r.Health.Rule != "unmatched-records" {
@@ -167,7 +168,8 @@ func TestRecordsThatATemporalJoinDropsAreReported(t *testing.T) {
 		t.Errorf("the warnings are %s", j.warnings())
 	}
 	r := j.report()
-	if n := recordsOf(r, "convert", "no-version"); n != 6*24 || r.Totals.RecordsOut+n != int64(len(orders)) || r.Totals.RecordsSkipped != 0 {
+	n := recordsOf(r, "convert", "no-version")
+	if n != 6*24 || r.Totals.RecordsOut+n != int64(len(orders)) || r.Totals.RecordsSkipped != 0 {
 		t.Errorf("%d orders have no version, and the totals are %+v", n, r.Totals)
 	}
 	checkTotals(t, r)
@@ -194,7 +196,8 @@ func TestEventTimeThatIsHoursAheadIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := startEmbedded(t, build(t, func(j *stream.Job) {
 			local := func(int64) event { return event{"shop", time.Now().Add(8*time.Hour + time.Second).Unix()} }
-			discard(stream.From(j, "sales", datagen.Source(-1, local, datagen.Rate(50)), watermark.Bounded(time.Second, event.time)), "out")
+			strategy := watermark.Bounded(time.Second, event.time)
+			discard(stream.From(j, "sales", datagen.Source(-1, local, datagen.Rate(50)), strategy), "out")
 		}))
 		j.awaitWarning("ahead of the clock", "operator=sales", "8 h", "time zone")
 		<-time.After(10 * time.Second)
