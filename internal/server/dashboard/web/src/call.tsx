@@ -23,6 +23,7 @@ export function CallCard({ report, call }: { report: Report; call: Call }) {
   return (
     <Card title={call.name} note={noteOf(call)}>
       <Figures call={call} />
+      <Balance call={call} />
       <Table columns={["Part", ">Busy", ">Back-pr.", ">State"]} rows={rows} />
       {partsOf(report, call).map((o) => (
         <FunctionMetrics key={o.id} operator={o} />
@@ -47,6 +48,40 @@ export function Figures({ call: c }: { call: Call }) {
       <Figure label="Late" value={format.compact(c["records-late"])} />
       <Figure label="Skipped" value={format.compact(c["records-skipped"])} />
     </dl>
+  );
+}
+
+/** Lists what has become of the records since the start, with the advice for each reason. */
+export function Balance({ call: c }: { call: Call }) {
+  const b = c.outcomes;
+  if (!b) return null;
+  const row = (label: string, n: number) => ({ key: label, cells: [label, format.count(n)] });
+  const second = b["second-in"] ?? 0;
+  const twoInputs = second > 0 || b.pairs !== undefined;
+  const inputs = twoInputs
+    ? [row("in, first input", b["records-in"] - second), row("in, second input", second)]
+    : [row("in", b["records-in"])];
+  const reasons = (b.reasons ?? []).map((r) => {
+    const label = (
+      <>
+        {r.text} <Badge level={r.class === "intended" ? undefined : "warning"}>{r.class}</Badge>
+        <p class="note" style={{ whiteSpace: "normal" }}>
+          {r.advice}
+        </p>
+      </>
+    );
+    return { key: r.reason, cells: [label, format.count(r.records)] };
+  });
+  const rows = [
+    ...(c.role === "source" ? [] : inputs),
+    row("out", b["records-out"]),
+    ...(b.pairs === undefined ? [] : [row("pairs", b.pairs)]),
+    ...reasons,
+  ];
+  return (
+    <div class="balance">
+      <Table columns={["Since the start", ">Records"]} rows={rows} />
+    </div>
   );
 }
 

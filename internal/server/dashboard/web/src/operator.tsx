@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Operator, Report, Stage } from "./api";
-import { Edges, Figures, noteOf } from "./call";
+import { Balance, Edges, Figures, noteOf } from "./call";
 import { alone, routeTo } from "./calls";
 import { Chart, type Line } from "./chart";
 import * as format from "./format";
@@ -20,6 +20,7 @@ export function OperatorCard({ report, operator: o, timeline }: { report: Report
     <Card title={o.name} note={noteOf(alone(o))} aside={call && !own && <a href={linkTo(routeTo(call))}>Part of {call.name}</a>}>
       <Figures call={own ?? alone(o)} />
       {timeline && <Chart timeline={timeline} lines={lines} format={format.rate} height={130} />}
+      <Balance call={own ?? alone(o)} />
       <FunctionMetrics operator={o} />
       {stage && <Subtasks key={stage.id} stage={stage} />}
       {report.calls && <Edges report={report} operators={[o.id]} />}

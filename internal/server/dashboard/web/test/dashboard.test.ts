@@ -144,6 +144,17 @@ describe("the dashboard", { concurrency: 5 }, () => {
   });
 
   const setAside = (id: string) => ({ args: [`-Dbad-records.${id}.dir=bad`, `-Dbad-records.${id}.max-per-hour=-1`] });
+  scenario("shows the balance of a call and of an operator", "tables", setAside("visits-references"), async (d) => {
+    await d.page.evaluate(() => location.assign("#call=visits"));
+    await d.shows(".balance tr", /^set aside after an error lost.*with its error\.[1-9][\d,]*$/);
+    await d.screenshot("balance");
+    await d.page.evaluate(() => location.assign("#operator=visits-references"));
+    await d.shows(".panel h2", "visits-references");
+    await d.shows(".balance tr", /^in[1-9][\d,]*$/);
+    await d.shows(".balance tr", /^out[1-9][\d,]*$/);
+    await d.shows(".balance tr", /^set aside after an error lost/);
+  });
+
   scenario("shows a call as one node with the problems of its parts", "tables", setAside("visits-references"), async (d) => {
     const visits = d.page.locator(".call", { hasText: /^visits/ });
     const parts = visits.locator(".part");
