@@ -41,6 +41,10 @@ or a number as it is, a time in RFC 3339, and bytes in hexadecimal or as a UUID.
 Write a struct or array as JSON: either as a list of its parts in order, such as
 [1,"a"], or as this command prints it. Case and underscores in names do not
 matter.
+
+Without --state, --key begins with one sentence for each operator: what it holds
+for the key, and what that waits for. With --output json, the sentence is the
+member "explanation" of the operator's first entry.
 `
 
 // inspection holds the flags of the inspect command.

@@ -197,8 +197,14 @@ func TestInspectOutputFormats(t *testing.T) {
 // suspended runs a job until it waits, suspends it and returns its snapshot.
 func suspended(t *testing.T, build func(*stream.Job, *jobtest.Gate)) string {
 	t.Helper()
+	return suspendedWith(t, "", build)
+}
+
+func suspendedWith(t *testing.T, backend embedded.Backend, build func(*stream.Job, *jobtest.Gate)) string {
+	t.Helper()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	o := embedded.Options{Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}, Parallelism: 2}
+	o.StateBackend = backend
 	j := jobtest.Job(t, o, func(j *stream.Job) { build(j, gate) })
 	done := make(chan error, 1)
 	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()

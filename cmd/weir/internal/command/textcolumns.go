@@ -78,7 +78,7 @@ const spanSchema = "struct{Start int64; End int64}"
 // windowsOf returns the windows and the trigger of an operator that stores its windows in a map, and
 // "" for other operators.
 func windowsOf(op *savepoint.Operator) string {
-	if !slices.Contains([]string{"aggregate", "apply", "co-group", "window-join"}, op.Kind) {
+	if !isWindowOperator(op) {
 		return ""
 	}
 	for _, st := range op.States {
