@@ -44,6 +44,10 @@ func (j job) build(s *stream.Job) {
 	servers := kafka.Brokers(j.servers...)
 	clicks := stream.From(s, "clicks", kafka.Source("clicks", codec.JSON[click](), servers),
 		watermark.Bounded(time.Second, func(c click) time.Time { return time.UnixMilli(c.Time) }))
+	if j.scenario == "chain" {
+		chain(clicks, "step", 10)
+		return
+	}
 	enriched := stream.Process(stream.KeyBy(clicks, func(c click) string { return c.User }), "enrich",
 		func(r *state.Registry) *enrich {
 			return &enrich{scenario: j.scenario, lastPage: state.ValueIn[string](r, "last-page")}
@@ -63,6 +67,23 @@ func (j job) build(s *stream.Job) {
 	if j.scenario == "many-stages" {
 		manyStages(enriched)
 	}
+	if j.scenario == "hundred" {
+		for i := range 6 {
+			chain(enriched, fmt.Sprint("report-", i), 12+i)
+		}
+		stream.To(enriched, "copy", connector.Discard[click]())
+	}
+}
+
+// chain adds n filters and a sink. Every third filter begins a stage.
+func chain(clicks stream.Stream[click], name string, n int) {
+	for i := range n {
+		if i%3 == 2 {
+			clicks = stream.Rebalance(clicks)
+		}
+		clicks = stream.Filter(clicks, func(click) bool { return true }, stream.ID(fmt.Sprint(name, "-", i)))
+	}
+	stream.To(clicks, name+"-end", connector.Discard[click]())
 }
 
 // manyStages adds 29 stages: a chain of 20, and a branch with a sink after every second of the first 18.

@@ -9,6 +9,8 @@
 //	failing           the operator enrich fails on every record
 //	tables            the job has tables too, and the first part of the join visits fails on some rows
 //	many-stages       the job has 32 stages, in a long chain and in many branches
+//	chain             the job is one chain of 12 operators
+//	hundred           the job has 100 operators, most of them in six long branches
 //	busy              nothing, and the operator enrich uses some CPU time
 //
 // The broker stops when standard input is closed. The arguments are those of every job.

@@ -10,10 +10,10 @@ import { Viewport } from "./viewport";
 
 /**
  * Shows a node for each call, within the box of its stage unless a call spans several stages. The graph is
- * laid out only when a call opens, closes or begins to lose records, so another plan needs another key. If trace
- * is true, the calls that are unrelated to the selected one fade.
+ * laid out only when a call opens, closes or begins to lose records, so another plan needs another key. picked
+ * is true if the user has made the selection. In a graph without stages, the calls that are unrelated to it then fade.
  */
-export function Graph({ report, selected, trace }: { report: Report; selected: Route; trace: boolean }) {
+export function Graph({ report, selected, picked }: { report: Report; selected: Route; picked: boolean }) {
   const calls = callsOf(report);
   const edges = edgesBetween(report);
   const owner = owners(calls);
@@ -41,12 +41,12 @@ export function Graph({ report, selected, trace }: { report: Report; selected: R
   const marks = marksOf(report);
   const marked = owner.get(marks[0]?.operator ?? "");
   const touched = toggled && toggled.chosen === chosen ? toggled.id : undefined;
-  const focus = layout.calls.get(touched ?? (trace ? chosen : (marked ?? chosen)) ?? "");
-  const related = trace && chosen ? lineage(edges, chosen) : undefined;
+  const focus = layout.calls.get(touched ?? (picked ? chosen : (marked ?? chosen)) ?? "");
+  const related = flat && picked && chosen ? lineage(edges, chosen) : undefined;
   const faded = (...ids: string[]) => related !== undefined && !ids.every((id) => related.has(id));
   const stages = flat ? [] : report.stages;
   return (
-    <Viewport width={width} height={height} focus={focus} flat={flat}>
+    <Viewport width={width} height={height} focus={focus} picked={picked ? chosen : undefined} flat={flat}>
       {stages.map((stage) => (
         <div key={stage.id} class={stage.bottleneck ? "stage bottleneck" : "stage"} style={place(layout.stages.get(stage.id))} />
       ))}
@@ -101,7 +101,7 @@ export function Graph({ report, selected, trace }: { report: Report; selected: R
               title={`Sample the records from ${nameOf(report, edge.from)} to ${nameOf(report, edge.to)}`}
               style={{ left: `${at.x}px`, top: `${at.y}px` }}
             >
-              <b>{format.rate(edge.rate)}</b> {captionOf(edge)}
+              <b>{format.rate(edge.rate)}</b> <span>{captionOf(edge)}</span>
             </a>
           )
         );

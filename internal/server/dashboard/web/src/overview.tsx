@@ -66,7 +66,7 @@ export function Overview({
           key={`${calls.length} ${report.stages.map((s) => s.subtasks.length)}`}
           report={report}
           selected={{ call: call?.id, operator: operator?.id, edge: edge?.id }}
-          trace={flat && chosen}
+          picked={chosen}
         />
       </Card>
       {(edge || call || operator) && (

@@ -11,6 +11,8 @@ import { Job, type JobOptions } from "./job";
 
 const connectionError = /net::ERR_(CONNECTION_|EMPTY_RESPONSE|SOCKET_NOT_CONNECTED)/;
 
+const laptop = { width: 1400, height: 900 };
+
 // The tabs share a context, which saves processes. Each job has its own origin, and thus its own storage.
 let context: BrowserContext;
 
@@ -85,9 +87,41 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.screenshot("slow-operator");
   });
 
-  scenario("fits 15 operators, and zooms to the bottleneck", "slow-sink", {}, async (d) => {
-    await d.page.setViewportSize({ width: 1440, height: 900 });
+  scenario("shows the rates of a chain of 12 operators, in wide and narrow windows", "chain", {}, async (d) => {
+    await d.shows(".edge", /^[1-9]/);
+    for (const size of [laptop, { width: 1400, height: 700 }, { width: 800, height: 900 }, { width: 420, height: 800 }]) {
+      await d.page.setViewportSize(size);
+      await d.showsRates(11);
+      await d.screenshot(`chain-${size.width}x${size.height}`);
+    }
+    await d.page.setViewportSize(laptop);
+    await d.press("Fit");
+    await d.shows(".canvas.compact");
+    await d.showsRates(11);
+    await d.screenshot("chain-fit");
+  });
+
+  scenario("shows a readable part of 100 operators, and finds the others", "hundred", {}, async (d) => {
+    await d.page.setViewportSize(laptop);
+    await d.shows(".edge", /^[1-9]/);
+    assert.equal(await d.page.locator(".node").count(), 100);
+    await d.showsRates(8);
+    await d.screenshot("hundred");
+    await d.page.getByLabel("Find a node").fill("report-5-end");
+    await d.page.keyboard.press("Enter");
+    await d.shows(".panel h2", "report-5-end");
+    await d.page.waitForFunction(() => {
+      const frame = document.querySelector(".graph")?.getBoundingClientRect();
+      const node = document.querySelector('.node[aria-current="true"]')?.getBoundingClientRect();
+      return frame && node && frame.height <= innerHeight && frame.top <= node.top && node.bottom <= frame.bottom;
+    });
+  });
+
+  scenario("shows the rates of 15 operators, fits them, and zooms to the bottleneck", "slow-sink", {}, async (d) => {
+    await d.page.setViewportSize(laptop);
     await d.shows(".node", /archive\s*bottleneck/);
+    await d.showsRates(14);
+    await d.screenshot("large");
     const awaitVisible = (selector: string, least: number, most: number) =>
       d.page.waitForFunction(
         (want) => {
@@ -99,13 +133,20 @@ describe("the dashboard", { concurrency: 5 }, () => {
         },
         { selector, least, most },
       );
+    await d.press("Fit");
     await awaitVisible(".node", 15, 15);
-    await d.screenshot("large");
+    await d.screenshot("large-fit");
     for (let i = 0; i < 3; i++) await d.press("Zoom in");
     await awaitVisible(".node", 1, 14);
     await awaitVisible(".node[data-mark]", 1, 1);
     await d.press("Fit");
     await awaitVisible(".node", 15, 15);
+
+    // A link scrolls the page to a node below the window.
+    await d.page.reload();
+    await d.showsRates(14);
+    await d.page.evaluate(() => location.assign("#operator=archive"));
+    await awaitVisible('.node[aria-current="true"][title^="archive"]', 1, 1);
     await d.open("State");
     await d.shows("tr", /enrich.*\d\s\w?B.*\d\s\w?B/);
   });

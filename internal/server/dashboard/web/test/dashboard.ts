@@ -52,6 +52,21 @@ export class Dashboard {
     await this.shows(".health .summary", sentence);
   }
 
+  /** Waits until the graph's frame shows at least so many rates whole and at a readable size, and the page fits the width. */
+  async showsRates(least: number) {
+    await this.page.waitForFunction((least) => {
+      const frame = document.querySelector(".graph")?.getBoundingClientRect();
+      const readable = Array.from(document.querySelectorAll(".edge")).filter((edge) => {
+        const style = getComputedStyle(edge);
+        const box = edge.getBoundingClientRect();
+        const inside =
+          frame && frame.left <= box.left && box.right <= frame.right && frame.top <= box.top && box.bottom <= frame.bottom;
+        return inside && style.visibility === "visible" && Number.parseFloat(style.fontSize) * edge.currentCSSZoom >= 9.5;
+      });
+      return readable.length >= least && document.documentElement.scrollWidth <= innerWidth;
+    }, least);
+  }
+
   async press(name: string) {
     await this.page.getByRole("button", { name, exact: true }).click();
   }
