@@ -183,6 +183,9 @@ func (j *job) check() error {
 // warnings returns messages about settings that are valid but probably mistakes.
 func (j *job) warnings() []string {
 	out := append(slices.Clone(j.values.Warnings()), j.graph.Warnings()...)
+	if !j.batch {
+		out = append(out, j.graph.StreamingWarnings()...)
+	}
 	out = append(out, j.plan.OrderWarnings()...)
 	const little = 1 << 20
 	if n := config.Get[int64](j.values, config.LSMMemory); n > 0 && n < little {

@@ -42,7 +42,9 @@ func RunningAggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id st
 // score and emit. Ties and NaN scores are treated as in agg.Top.
 //
 // Every record is ranked separately; a record does not replace an earlier record about the same
-// item. In batch mode the operator emits only the final ranking of each key, when the input ends,
+// item. To rank items that change, such as running totals, use table.Latest and table.GroupBy.
+//
+// In batch mode the operator emits only the final ranking of each key, when the input ends,
 // with the greatest event time of the records that entered it.
 //
 // T is any type that state.ListIn can store; see RecordCodec and MigrateRecords. The state is n

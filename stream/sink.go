@@ -5,8 +5,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/console"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/endpoint"
 )
@@ -29,7 +29,7 @@ func addSink(c *declare.Call, sink *endpoint.Sink) {
 	c.Role = graph.Sink
 	c.Stateful = true
 	c.Body = sink
-	c.NeedsKeyOrder = jobcontext.NeedsKeyOrder(sink.Connector())
+	c.NeedsKeyOrder = ability.NeedsKeyOrder(sink.Connector())
 	c.Describe("delivery", sink.Delivery())
 	c.Add()
 }

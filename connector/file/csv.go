@@ -99,6 +99,9 @@ func MonthFirst() CSVOption { return func(c *csvConfig) { c.order = monthFirst }
 // TimeZone is the zone of timestamps that have no offset. A time that a change of the clocks
 // skips or repeats there is undecodable. By default, or with nil, they are read as UTC, with
 // one warning.
+//
+// The option applies to fields of the type time.Time. A codec.Timestamp reads such a time as UTC, and
+// the job warns of that at its start.
 func TimeZone(zone *time.Location) CSVOption { return func(c *csvConfig) { c.zone = zone } }
 
 // CSV returns a format that reads comma-separated values (RFC 4180) into structs.

@@ -80,11 +80,15 @@ func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	if f, ok := format.(timestamps.Format); ok {
 		private.Timestamps = f.Timestamps()
 	}
-	s.abilities = ability.Declare(s, private)
 	Paths(where)(&s.config)
 	for _, opt := range opts {
 		opt(&s.config)
 	}
+	private.Warnings = s.config.unusedOptions()
+	if f, ok := format.(interface{ unusedOptions() []string }); ok {
+		private.Warnings = append(private.Warnings, f.unusedOptions()...)
+	}
+	s.abilities = ability.Declare(s, private)
 	switch c := &s.config; {
 	case c.err != nil:
 	case c.namesURL():
@@ -168,7 +172,7 @@ func Watch(every time.Duration) Option {
 // timeout.
 //
 // By default, a source without unread files is idle at once. The other inputs of a join or a union then move on, and
-// the records of a delayed file are late. The option has no effect on a bounded source.
+// the records of a delayed file are late. On a bounded source the option has no effect, and the job warns.
 func HoldEventTime() Option { return func(c *sourceConfig) { c.holdsTime = true } }
 
 // Remember sets how long a source with [Watch] remembers the paths that it has discovered. It

@@ -15,6 +15,7 @@ type Option func(*config)
 type config struct {
 	batchSize            int
 	batchDelay           time.Duration
+	hasBatchDelay        bool
 	retries              int
 	firstPause, maxPause time.Duration
 	timeout              time.Duration
@@ -47,11 +48,12 @@ func BatchSize(n int) Option {
 }
 
 // BatchDelay sets how long a record may wait for its batch to fill. The default is 1 s, and 0 means
-// no limit. The delay has no effect in batch mode, or on [WriteAhead], whose batches wait for a
-// checkpoint.
+// no limit. The delay has no effect in batch mode. With [WriteAhead], whose batches wait for a
+// checkpoint, it has none either, and the job warns.
 func BatchDelay(d time.Duration) Option {
 	return func(c *config) {
 		c.batchDelay = d
+		c.hasBatchDelay = true
 		c.require(d >= 0, "funcsink.BatchDelay is %v and must not be negative", d)
 	}
 }

@@ -7,18 +7,25 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // progressBytes is the amount of the log after which the committer records its progress. It bounds
 // what a restart sends again.
 const progressBytes = 4 << 20
 
+const unusedBatchDelay = "funcsink.BatchDelay has no effect on funcsink.WriteAhead, whose batches wait for a " +
+	"checkpoint; remove the option, and set the delay with the checkpoint interval"
+
 // WriteAheadSink is a sink that calls a function after each checkpoint. It implements
 // [connector.Sink].
 type WriteAheadSink[T any] struct {
+	abilities
 	function function[T]
 	records  codec.Codec[T]
 }
+
+type abilities = ability.Declaration
 
 // WriteAhead returns a sink that stores its batches in the job's checkpoint storage, and calls write
 // with them when their checkpoint is complete. It requires checkpoints. The batches wait in a log,
@@ -32,7 +39,10 @@ type WriteAheadSink[T any] struct {
 // parallelism. A paused attempt may repeat a batch while a newer attempt runs. If write falls three
 // checkpoints behind, the sink applies back-pressure.
 func WriteAhead[T any](records codec.Codec[T], write func(ctx context.Context, batch []T) error, opts ...Option) *WriteAheadSink[T] {
-	s := &WriteAheadSink[T]{newFunction(write, opts), records}
+	s := &WriteAheadSink[T]{function: newFunction(write, opts), records: records}
+	if s.function.hasBatchDelay {
+		s.abilities = ability.Declare(s, ability.Private{Warnings: []string{unusedBatchDelay}})
+	}
 	s.function.require(records != nil, "the codec of funcsink.WriteAhead is nil")
 	return s
 }

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -34,12 +35,12 @@ func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Sour
 
 // Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
-	chain := s.with(fixed[T]{eraseTypes(next)})
-	use := ability.Of(s).Timestamps
-	if len(s.members) == 0 || use == timestamps.Absent || use == timestamps.AbsentOrEmpty {
-		chain.abilities = ability.Declare(chain, ability.Private{Timestamps: ability.Of(next).Timestamps})
+	earlier, added := ability.Of(s), ability.Of(next)
+	private := ability.Private{Warnings: slices.Concat(earlier.Warnings, added.Warnings)}
+	if use := earlier.Timestamps; len(s.members) == 0 || use == timestamps.Absent || use == timestamps.AbsentOrEmpty {
+		private.Timestamps = added.Timestamps
 	}
-	return chain
+	return s.with(fixed[T]{eraseTypes(next)}, private)
 }
 
 // Switch describes a source whose start position is known only after the previous source has been
@@ -67,11 +68,13 @@ type HandOverer interface{ HandOver() ([]byte, error) }
 
 // ThenAt is like [Then], but appends a source that is created at the switch.
 func ThenAt[T any, S connector.Split, E any](s *Source[T], sw Switch[T, S, E]) *Source[T] {
-	return s.with(switched[T, S, E]{sw})
+	return s.with(switched[T, S, E]{sw}, ability.Private{Warnings: ability.Of(s).Warnings})
 }
 
-func (s *Source[T]) with(m member[T]) *Source[T] {
-	return &Source[T]{members: append(s.members[:len(s.members):len(s.members)], m)}
+func (s *Source[T]) with(m member[T], private ability.Private) *Source[T] {
+	chain := &Source[T]{members: append(s.members[:len(s.members):len(s.members)], m)}
+	chain.abilities = ability.Declare(chain, private)
+	return chain
 }
 
 // Bounded reports whether the last source is bounded.

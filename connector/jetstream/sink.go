@@ -7,15 +7,19 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // StreamSink writes to a stream exactly once. It implements connector.Sink.
 type StreamSink[T any] struct {
+	abilities
 	config sinkConfig
 	// A sink has either values or fn.
 	values codec.Codec[T]
 	fn     Encoder[T]
 }
+
+type abilities = ability.Declaration
 
 // Encoder converts a record into a message. On entry, m has only the sink's subject. The encoder sets the
 // data and the headers, and may change the subject. The sink copies the message before the next call. The
@@ -59,12 +63,16 @@ const defaultBatchSize = 1000
 // The guarantee covers the stream. A subscriber of core NATS also receives batches that the stream refuses.
 // To copy the messages to another stream, use that stream's setting sources; republish does not work.
 func Sink[T any](stream, subject string, values codec.Codec[T], opts ...SinkOption) *StreamSink[T] {
-	return &StreamSink[T]{config: newSinkConfig(stream, subject, values != nil, true, opts), values: values}
+	s := &StreamSink[T]{config: newSinkConfig(stream, subject, values != nil, true, opts), values: values}
+	s.abilities = s.config.declare(s)
+	return s
 }
 
 // SinkFunc is like [Sink], but publishes the messages that fn builds. subject may be empty if fn always sets one.
 func SinkFunc[T any](stream, subject string, fn Encoder[T], opts ...SinkOption) *StreamSink[T] {
-	return &StreamSink[T]{config: newSinkConfig(stream, subject, fn != nil, false, opts), fn: fn}
+	s := &StreamSink[T]{config: newSinkConfig(stream, subject, fn != nil, false, opts), fn: fn}
+	s.abilities = s.config.declare(s)
+	return s
 }
 
 func newSinkConfig(stream, subject string, encodes, needsSubject bool, opts []SinkOption) sinkConfig {
@@ -102,7 +110,7 @@ func BatchSize(n int) SinkOption {
 }
 
 // LogOptions configures the sink's write-ahead log, for example with [writeahead.MaxBacklog].
-// [writeahead.DeadLetter] has no effect; see [SkipUnwritable].
+// [writeahead.DeadLetter] has no effect, and the job warns of it; see [SkipUnwritable].
 func LogOptions(opts ...writeahead.Option) SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.logOptions = append(c.logOptions, opts...) })
 }
@@ -152,6 +160,13 @@ func (c *sinkConfig) log() *writeahead.Sink[logRecord] {
 	return writeahead.New(logRecordCodec{}, func(_ context.Context, ctx connector.CommitterContext) (writeahead.Publisher[logRecord], error) {
 		return newPublisher(ctx, c), nil
 	}, c.logOptions...)
+}
+
+// declare gives a sink the build warnings of its log.
+//
+//go:noinline
+func (c *sinkConfig) declare(sink any) abilities {
+	return ability.Declare(sink, ability.Private{Warnings: ability.Of(c.log()).Warnings})
 }
 
 //go:noinline

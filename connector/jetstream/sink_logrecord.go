@@ -16,6 +16,9 @@ type logRecord []byte
 
 type logRecordCodec struct{}
 
+// DeadLetterOption makes the job warn of writeahead.DeadLetter, and names its replacement.
+func (logRecordCodec) DeadLetterOption() string { return "jetstream.SkipUnwritable" }
+
 func (logRecordCodec) Format() codec.Format {
 	return codec.Format{ID: "weir.jetstream.record", Version: 1}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
-	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // Message is a record with a decoded key and value, and with its headers. [MessageSource] reads messages, and
@@ -121,7 +121,8 @@ func decodePart[T any](c codec.Codec[T], p *messagePart, headers []kgo.RecordHea
 func MessageSink[K, V any](
 	topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SinkOption,
 ) *TopicSink[Message[K, V]] {
-	s := &TopicSink[Message[K, V]]{keyOrder: jobcontext.KeyOrderMatters(true), config: newSinkConfig(topic, opts)}
+	s := &TopicSink[Message[K, V]]{config: newSinkConfig(topic, opts)}
+	s.abilities = ability.WithKeyOrder(s.config.declare(s), true)
 	if topic == "" || keys == nil || values == nil {
 		s.config.Err = invalid("kafka sink: kafka.MessageSink needs a topic, a codec for the keys " +
 			"and one for the values")

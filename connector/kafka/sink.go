@@ -10,12 +10,13 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // TopicSink writes to topics. It implements connector.Sink.
 type TopicSink[T any] struct {
-	keyOrder
+	abilities
 	config sinkConfig
 	// A sink has either fn, or values and optionally key and tombstone.
 	fn        Encoder[T]
@@ -25,8 +26,6 @@ type TopicSink[T any] struct {
 	// newFn, if set, creates the fn of each subtask.
 	newFn func(context.Context) Encoder[T]
 }
-
-type keyOrder = jobcontext.KeyOrder
 
 // SinkOption is an option of sinks. ClientOptions are SinkOptions, too.
 type SinkOption interface{ sink(*sinkConfig) }
@@ -100,7 +99,7 @@ func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *Topic
 // The records of a key keep their order if one subtask writes them all; see stream.KeyedTo.
 func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), key: key, values: values}
-	s.keyOrder = jobcontext.KeyOrderMatters(key != nil)
+	s.abilities = ability.WithKeyOrder(s.config.declare(s), key != nil)
 	if values == nil {
 		s.config.Err = invalid("kafka sink: the codec is nil; pass a codec for the values")
 	}
@@ -114,6 +113,7 @@ func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], o
 // records. It may be empty if fn always sets a topic.
 func SinkFunc[T any](topic string, fn Encoder[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), fn: fn}
+	s.abilities = s.config.declare(s)
 	if fn == nil {
 		s.config.Err = invalid("kafka sink: the encoder is nil; pass a function to kafka.SinkFunc")
 	}

@@ -20,7 +20,8 @@ import (
 // TopicSource reads topics. It implements connector.Source.
 type TopicSource[T any] struct {
 	// The field ties the source to the type of the elements that decode appends.
-	_      [0]*T
+	_ [0]*T
+	abilities
 	config sourceConfig
 	decode func(connector.Counter) decoding
 }
@@ -85,6 +86,7 @@ func Source[T any](topic string, values codec.Codec[T], opts ...SourceOption) *T
 //go:noinline
 func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
+	s.abilities = s.config.declareFunc(s)
 	s.decode = func(connector.Counter) decoding { return decodeRecords(fn) }
 	if fn == nil {
 		s.config.err = invalid("kafka source: the decoder is nil; pass a function to kafka.SourceFunc")
@@ -183,13 +185,13 @@ func OnMissingOffset(m MissingOffset) SourceOption {
 }
 
 // SkipTombstones drops records with a nil value and counts them as "tombstonesSkipped". By default
-// they are undecodable. The option has no effect on SourceFunc.
+// they are undecodable. On SourceFunc the option has no effect, and the job warns.
 func SkipTombstones() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.tombstones = skipTombstones })
 }
 
 // DecodeTombstones passes nil values to the codec like other values. With codec.Bytes, a tombstone
-// becomes nil and an empty value becomes an empty slice. The option has no effect on SourceFunc.
+// becomes nil and an empty value becomes an empty slice. On SourceFunc the option has no effect, and the job warns.
 func DecodeTombstones() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.tombstones = decodeTombstones })
 }

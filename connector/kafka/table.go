@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/connectjson"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
-	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
@@ -149,10 +149,11 @@ func (d *partDecoder[T]) decode(r *kgo.Record, part connectjson.Record) (v T, su
 // deletion. The topic should be compacted. The options are those of [Sink], but the default delivery is
 // ExactlyOnce("weir-table-" + topic), which needs checkpoints.
 func TableSink[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SinkOption) *TopicSink[connector.Upsert[K, V]] {
-	s := &TopicSink[connector.Upsert[K, V]]{keyOrder: jobcontext.KeyOrderMatters(true), config: newSinkConfig(topic, opts)}
+	s := &TopicSink[connector.Upsert[K, V]]{config: newSinkConfig(topic, opts)}
 	if s.config.deliveryOption == "" {
 		s.config.delivery, s.config.prefix = connector.ExactlyOnce, "weir-table-"+topic
 	}
+	s.abilities = ability.WithKeyOrder(s.config.declare(s), true)
 	if topic == "" || keys == nil || values == nil {
 		s.config.Err = invalid("kafka sink: kafka.TableSink needs a topic, a codec for the keys and one for the values")
 	}

@@ -24,7 +24,7 @@ import (
 // default) and needs the READ permission on the group and on the topic.
 //
 // The option is off by default, because it costs each transaction one request, or two with the
-// first transaction protocol, while the barrier waits. It has no effect without ExactlyOnce.
+// first transaction protocol, while the barrier waits. Without ExactlyOnce it has no effect, and the job warns.
 func Witness() SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.witness = true })
 }

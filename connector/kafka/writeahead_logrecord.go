@@ -18,6 +18,9 @@ type logRecordCodec struct{}
 // SeparateMarker makes the sink refuse writeahead.Retain: each partition loses records independently.
 func (logRecordCodec) SeparateMarker() {}
 
+// DeadLetterOption makes the job warn of writeahead.DeadLetter, and names its replacement.
+func (logRecordCodec) DeadLetterOption() string { return "kafka.DeadLetterTopic" }
+
 func (logRecordCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.record", Version: 1} }
 
 func (logRecordCodec) Append(dst []byte, r *kgo.Record) ([]byte, error) {

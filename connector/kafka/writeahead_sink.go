@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 // WriteAheadSink writes to topics exactly once through a write-ahead log; see
 // [TopicSink.WriteAhead]. It implements connector.Sink.
 type WriteAheadSink[T any] struct {
-	keyOrder
+	abilities
 	topics TopicSink[T]
 	log    *writeahead.Sink[*kgo.Record]
 }
@@ -42,8 +43,10 @@ type WriteAheadSink[T any] struct {
 // [SkipUnwritable] or DeadLetterTopic. A sink that has ExactlyOnce, [AtLeastOnce], [NoGuarantee] or
 // [Witness] ends the job at its start.
 func (s *TopicSink[T]) WriteAhead(prefix string, opts ...writeahead.Option) *WriteAheadSink[T] {
-	w := &WriteAheadSink[T]{keyOrder: s.keyOrder, topics: *s}
+	w := &WriteAheadSink[T]{topics: *s}
 	w.log = newLogSink(&w.topics.config, prefix, opts)
+	declared := ability.Declare(w, ability.Private{Warnings: ability.Of(w.log).Warnings})
+	w.abilities = ability.WithKeyOrder(declared, ability.NeedsKeyOrder(s))
 	return w
 }
 

@@ -221,6 +221,9 @@ func (l *layout) badRow(texts []*string, key []int, cause error) badRow {
 // rowCodec stores encoded rows in the write-ahead log.
 type rowCodec struct{ format codec.Format }
 
+// DeadLetterOption makes the job warn of writeahead.DeadLetter, and names its replacement.
+func (rowCodec) DeadLetterOption() string { return "postgres.DeadLetterTable" }
+
 func (rowCodec) Append(dst, row []byte) ([]byte, error) { return append(dst, row...), nil }
 func (rowCodec) Decode(src []byte) ([]byte, error)      { return slices.Clone(src), nil }
 func (c rowCodec) Format() codec.Format                 { return c.format }

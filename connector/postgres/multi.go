@@ -71,7 +71,7 @@ func MultiSink[T any](targets []Target[T], opts ...Option) connector.Sink[T, wri
 	for _, o := range opts {
 		o(c)
 	}
-	return multiSink[T]{newRowLog(c), slices.Clone(targets)}
+	return multiSink[T]{newRowLog(c, multiSink[T]{}), slices.Clone(targets)}
 }
 
 type multiSink[T any] struct {

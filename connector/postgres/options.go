@@ -254,7 +254,7 @@ func BatchDelay(d time.Duration) Option {
 }
 
 // LogOptions configures the write-ahead log of [Sink], [MultiSink] and [TableSink], for example with
-// [writeahead.MaxBacklog]. [writeahead.DeadLetter] has no effect; use [DeadLetterTable].
+// [writeahead.MaxBacklog]. [writeahead.DeadLetter] has no effect, and the job warns of it; use [DeadLetterTable].
 func LogOptions(opts ...writeahead.Option) Option {
 	return func(c *config) {
 		c.only("LogOptions", writeAheadMode, multiMode, tableMode)

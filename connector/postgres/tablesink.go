@@ -25,7 +25,9 @@ func TableSink[K comparable, V any](table string, opts ...Option) connector.Sink
 	c := newConfig(tableMode, reflect.TypeFor[V](), table, opts)
 	c.upsertType = reflect.TypeFor[connector.Upsert[K, V]]()
 	c.deletes = func(record erased.Ref) bool { return erased.As[connector.Upsert[K, V]](record).Value == nil }
-	return writeAheadSink[connector.Upsert[K, V]]{newRowLog(c)}
+	var sink writeAheadSink[connector.Upsert[K, V]]
+	sink.rowLog = newRowLog(c, sink)
+	return sink
 }
 
 // matchFields returns the fields of the records, and the name of each field's column.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // UpsertSink returns a sink that inserts each record into a table, or updates the row that has the
@@ -20,11 +20,12 @@ import (
 // [BatchSize] or [BatchDelay] is reached, and at every checkpoint. It repeats a batch until the
 // server accepts it.
 func UpsertSink[T any](table string, opts ...Option) connector.Sink[T, connector.NoCommit] {
-	return upsertSink[T]{jobcontext.KeyOrderMatters(true), newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
+	ordered := ability.WithKeyOrder(ability.Declaration{}, true)
+	return upsertSink[T]{ordered, newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
 }
 
 type upsertSink[T any] struct {
-	jobcontext.KeyOrder
+	ability.Declaration
 	config *config
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
@@ -21,7 +22,8 @@ import (
 // that has gone backwards ends the job, unless [writeahead.Retain] has kept the lost rows.
 // Package writeahead describes the guarantees.
 func Sink[T any](table string, opts ...Option) connector.Sink[T, writeahead.Committable] {
-	return writeAheadSink[T]{newRowLog(newConfig(writeAheadMode, reflect.TypeFor[T](), table, opts))}
+	c := newConfig(writeAheadMode, reflect.TypeFor[T](), table, opts)
+	return writeAheadSink[T]{newRowLog(c, writeAheadSink[T]{})}
 }
 
 type writeAheadSink[T any] struct{ *rowLog }
@@ -42,15 +44,19 @@ func (w writeAheadWriter[T]) Write(vals []T, times []int64) error {
 	})
 }
 
-func newRowLog(c *config) *rowLog {
+// newRowLog returns the log for a sink that has the type of owner.
+func newRowLog(c *config, owner any) *rowLog {
 	upserts := func(table *config) bool { return table.mode == upsertTargetMode }
 	ordered := c.mode == tableMode || slices.ContainsFunc(c.targets, upserts)
-	return &rowLog{KeyOrder: jobcontext.KeyOrderMatters(ordered), config: c}
+	l := &rowLog{config: c}
+	declared := ability.Declare(owner, ability.Private{Warnings: ability.Of(l.kit(codec.Format{})).Warnings})
+	l.Declaration = ability.WithKeyOrder(declared, ordered)
+	return l
 }
 
 // rowLog is the part of the write-ahead sink that needs no type parameter.
 type rowLog struct {
-	jobcontext.KeyOrder
+	ability.Declaration
 	config *config
 
 	// The writers of an attempt share one description of the table, because all rows of a checkpoint

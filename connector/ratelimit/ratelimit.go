@@ -45,7 +45,8 @@ type abilities = ability.Declaration
 // can add or remove a limit between two runs of a job.
 func Limit[T any, S connector.Split, E any](src connector.Source[T, S, E], l Limiter) *Source[T, S, E] {
 	s := &Source[T, S, E]{source: src, limiter: l}
-	s.abilities = ability.Declare(s, ability.Private{Timestamps: ability.Of(src).Timestamps})
+	wrapped := ability.Of(src)
+	s.abilities = ability.Declare(s, ability.Private{Timestamps: wrapped.Timestamps, Warnings: wrapped.Warnings})
 	return s
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/storage"
 )
@@ -39,11 +40,14 @@ type OpenFunc[T any] func(ctx context.Context, c connector.CommitterContext) (Pu
 
 // Sink is a write-ahead sink. It implements [connector.Sink].
 type Sink[T any] struct {
+	abilities
 	config
 	records codec.Codec[T]
 	open    OpenFunc[T]
 	key     func(T) string
 }
+
+type abilities = ability.Declaration
 
 // wholeCheckpoints is implemented by a Publisher whose destination may reject a part of a checkpoint.
 type wholeCheckpoints interface{ NeedsWholeCheckpoints() bool }
@@ -57,6 +61,10 @@ type expiringMarkers interface {
 // separateMarker marks the codec of a destination that replicates its marker apart from the records.
 type separateMarker interface{ SeparateMarker() }
 
+// encodedRecords marks the codec of a connector that encodes its records before they reach the log, so that
+// DeadLetter never receives one. The method names the connector's own option for such records.
+type encodedRecords interface{ DeadLetterOption() string }
+
 // New returns a sink that stores records in the log with a codec and publishes them with the
 // publisher that open creates. Records that are still in the log when the job is upgraded are read
 // as [codec.Resolve] describes.
@@ -67,6 +75,10 @@ func New[T any](records codec.Codec[T], open OpenFunc[T], opts ...Option) *Sink[
 	}
 	if _, ok := records.(separateMarker); ok && s.retains() {
 		s.invalid("writeahead.Retain could publish records twice, because this destination can lose a marker without its records; remove the option")
+	}
+	if encoded, ok := records.(encodedRecords); ok && s.deadLetter != nil {
+		warning := "writeahead.DeadLetter has no effect on this sink; use " + encoded.DeadLetterOption() + " instead"
+		s.abilities = ability.Declare(s, ability.Private{Warnings: []string{warning}})
 	}
 	return s
 }

@@ -27,4 +27,5 @@
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - upgrade: jobs that a release begins and the checkout finishes.
 //   - views: views and live reads.
+//   - warnings: the warnings of a build and of a restore, and their remedies.
 package tests

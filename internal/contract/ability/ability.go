@@ -12,7 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
-// Set holds the abilities of a source. No field is nil. Of a sink, only InProcess and Timestamps apply.
+// Set holds the abilities of a source. No field but Warnings is nil. Of a sink, only InProcess, Timestamps and
+// Warnings apply.
 //
 // The fields are the source's methods and not their results, because an answer can change while the job is built, and
 // a caller that needs one answer must not run the user's code for the others.
@@ -31,6 +32,8 @@ type Set struct {
 	Events connector.EventCodec
 	// Timestamps is timestamps.Unknown by default.
 	Timestamps timestamps.Use
+	// Warnings is that of Private. They become build warnings.
+	Warnings []string
 }
 
 // Of returns the abilities of a source, or the defaults if source is nil. It runs no code of the user.
@@ -44,6 +47,7 @@ func Of(source any) Set {
 		InProcess:      func() (string, bool) { return "", false },
 		Events:         noEventCodec{source},
 		Timestamps:     private.Timestamps,
+		Warnings:       private.Warnings,
 	}
 	if r, ok := source.(connector.Rewinder); ok {
 		s.CanRewind = r.CanRewind

@@ -13,17 +13,34 @@ type Private struct {
 	ReassignSplits bool
 	// UsesWatermarks is true for a sink that takes a watermark for the end of the records before it.
 	UsesWatermarks bool
+	// Warnings name the options that have no effect where they are used, each with a remedy.
+	Warnings []string
 }
 
 // Declaration ties Private to the type of a connector, which embeds the Declaration through an unexported alias.
 // The zero value declares nothing.
 type Declaration struct {
-	owner   reflect.Type
-	private Private
+	owner reflect.Type
+	// private is a pointer, so that the released types that embed a Declaration stay comparable.
+	private *Private
+	// keyOrder is no part of Private, because it also holds for a type that embeds the sink.
+	keyOrder bool
 }
 
 // Declare returns the declaration for a connector.
-func Declare(connector any, p Private) Declaration { return Declaration{reflect.TypeOf(connector), p} }
+func Declare(connector any, p Private) Declaration {
+	return Declaration{owner: reflect.TypeOf(connector), private: &p}
+}
+
+// WithKeyOrder returns d for a sink whose result depends on the order of the records of a key, if matters is true.
+// It is no method, because each job compiles the methods of an embedded type again for its connectors.
+func WithKeyOrder(d Declaration, matters bool) Declaration {
+	d.keyOrder = matters
+	return d
+}
+
+// NeedsKeyOrder returns what a sink has passed to WithKeyOrder, or false.
+func NeedsKeyOrder(sink any) bool { return declarationOf(sink).keyOrder }
 
 func (d Declaration) declaration() Declaration { return d }
 
@@ -31,13 +48,17 @@ func (d Declaration) declaration() Declaration { return d }
 func UsesWatermarks(sink any) bool { return privateOf(sink).UsesWatermarks }
 
 func privateOf(connector any) Private {
-	c, ok := connector.(interface{ declaration() Declaration })
-	if !ok {
-		return Private{}
-	}
-	defer func() { _ = recover() }() // The connector, or a pointer that it embeds, may be nil.
-	if d := c.declaration(); d.owner == reflect.TypeOf(connector) {
-		return d.private
+	if d := declarationOf(connector); d.private != nil && d.owner == reflect.TypeOf(connector) {
+		return *d.private
 	}
 	return Private{}
+}
+
+func declarationOf(connector any) Declaration {
+	c, ok := connector.(interface{ declaration() Declaration })
+	if !ok {
+		return Declaration{}
+	}
+	defer func() { _ = recover() }() // The connector, or a pointer that it embeds, may be nil.
+	return c.declaration()
 }

@@ -109,6 +109,10 @@ type Node struct {
 	AlignDrift time.Duration
 	// JoinsInEventTime is true if the operator keeps the records of two inputs until its watermark has passed them.
 	JoinsInEventTime bool
+	// KeyFunction is the function that the user has passed to KeyBy for the first input, or nil.
+	KeyFunction any
+	// Aggregator is the Kind of the aggregator of a window or of a running aggregate, or "".
+	Aggregator string
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
@@ -179,7 +183,7 @@ type Graph struct {
 	// Job is the job's name, under which its snapshots are stored.
 	Job   string
 	Nodes []*Node
-	// BuildWarnings is the part of Warnings that concerns calls of the build function and no node.
+	// BuildWarnings is the part of Warnings that the calls of the build function have reported.
 	BuildWarnings []string
 	// WireCodecs holds the codecs of stream.WireCodec, each a wire.Custom.
 	WireCodecs map[reflect.Type]any

@@ -16,7 +16,7 @@ func (g *Graph) refiringWarnings() (warnings []string) {
 		if !slices.Contains(aggregatingKinds, n.Kind) {
 			continue
 		}
-		for _, from := range refiringInputs(n, map[results]bool{}) {
+		for _, from := range inputsThat(results.refire, n, map[results]bool{}) {
 			for _, problem := range []string{from.repetitions(n), from.lateUpdates(n)} {
 				if problem != "" {
 					warnings = append(warnings, fmt.Sprintf("%s: %s %q %s", site(n), kind(n), n.Label(), problem))
@@ -33,9 +33,12 @@ type results struct {
 	tag string
 }
 
-// refire reports whether the output has the results of windows with Refires, as opposed to their late or bad records.
-func (r results) refire() bool {
-	if r.Windows == nil || !r.Windows.Refires {
+// refire reports whether the output has the results of windows with Refires.
+func (r results) refire() bool { return r.areOfWindows() && r.Windows.Refires }
+
+// areOfWindows reports whether the output has the results of windows, as opposed to their late or bad records.
+func (r results) areOfWindows() bool {
+	if r.Windows == nil {
 		return false
 	}
 	_, hasFailures := r.Failures.Outputs[r.tag]
@@ -44,19 +47,19 @@ func (r results) refire() bool {
 
 func (r results) areRetracted() bool { return r.Windows.Retracts && r.tag == "" }
 
-// refiringInputs returns the results that refire and reach n through operators without state. An operator with state
-// may remove the repetitions itself.
-func refiringInputs(n *Node, seen map[results]bool) (found []results) {
+// inputsThat returns the results that have a property and reach n through operators without state. An operator with
+// state may remove the repetitions itself.
+func inputsThat(has func(results) bool, n *Node, seen map[results]bool) (found []results) {
 	for _, e := range n.Inputs {
 		from := results{e.From, e.Tag}
 		if seen[from] {
 			continue
 		}
 		seen[from] = true
-		if from.refire() {
+		if has(from) {
 			found = append(found, from)
 		} else if e.Tag == "" && (!from.Stateful || from.Asynchronous) {
-			found = append(found, refiringInputs(e.From, seen)...)
+			found = append(found, inputsThat(has, e.From, seen)...)
 		}
 	}
 	return found

@@ -36,7 +36,8 @@ func (g *Graph) Validate() error {
 // Warnings returns what is legal but likely a mistake: results that nothing
 // consumes, which is right for an operator with side effects of its own, and event
 // time that cannot advance, which is right for a job that is drained. It also names
-// aggregates that count a window several times, and the hidden fields of stored types.
+// aggregates that count a record several times, options without effect, and the hidden fields of
+// stored types. See also StreamingWarnings.
 func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
@@ -52,7 +53,27 @@ func (g *Graph) Warnings() []string {
 		}
 	}
 	_, untimed := g.missingTimestamps()
-	return slices.Concat(g.BuildWarnings, out, g.eventTimeWarnings(), untimed, g.refiringWarnings(), g.operatorWarnings())
+	return slices.Concat(g.BuildWarnings, out, g.eventTimeWarnings(), untimed,
+		g.refiringWarnings(), g.overlapWarnings(results.overlap), g.connectorWarnings(), g.operatorWarnings())
+}
+
+// StreamingWarnings returns the further warnings of a job that does not run in batch mode. In that mode a running
+// aggregate emits only one result per key, which replaces nothing.
+func (g *Graph) StreamingWarnings() []string { return g.overlapWarnings(results.areRunning) }
+
+// connectorWarnings returns the warnings of the sources and sinks.
+func (g *Graph) connectorWarnings() (out []string) {
+	for _, n := range g.Nodes {
+		for _, text := range n.Abilities().Warnings {
+			out = append(out, warningOf(n, text))
+		}
+	}
+	return out
+}
+
+// warningOf puts the call site and the name of a node before a text.
+func warningOf(n *Node, text string) string {
+	return fmt.Sprintf("%s: %s %q: %s", site(n), kind(n), n.Label(), text)
 }
 
 // operatorWarnings returns the warnings of the factories that have the method Warnings. Many operators may store
@@ -66,7 +87,7 @@ func (g *Graph) operatorWarnings() (out []string) {
 		}
 		for _, text := range factory.Warnings() {
 			if !seen[text] {
-				out = append(out, fmt.Sprintf("%s: %s %q: %s", site(n), kind(n), n.Label(), text))
+				out = append(out, warningOf(n, text))
 			}
 			seen[text] = true
 		}

@@ -88,6 +88,11 @@ func (c *Call) Failf(format string, args ...any) {
 	c.Job.Failf(c.Site, "operator %q: %w", c.ID, fmt.Errorf(format, args...))
 }
 
+// Warnf records a build warning, after the id of the operator.
+func (c *Call) Warnf(format string, args ...any) {
+	c.Job.Warnf(c.Site, "operator %q: %s", c.ID, fmt.Sprintf(format, args...))
+}
+
 // Check records an error, unless it is nil.
 func (c *Call) Check(err error) {
 	if err != nil {
@@ -117,6 +122,7 @@ func (c *Call) Millis(what string, d time.Duration) int64 {
 // Its keys are those of the first input.
 func (c *Call) Keyed(out *erased.Type, newOperator func() operator.Stateful) {
 	c.Node.Keyed = true
+	c.KeyFunction = c.In[0].keyFunction
 	c.setFactory(c.In[0].Keys, out, newOperator)
 }
 

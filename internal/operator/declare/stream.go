@@ -92,6 +92,8 @@ type Input struct {
 	// Keys and Edge are nil unless the stream is keyed.
 	Keys *operator.KeyType
 	Edge *stage.HashEdge
+	// keyFunction is graph.Node.KeyFunction.
+	keyFunction any
 }
 
 // SourceInput stands for the records that a source of j reads.
@@ -118,7 +120,7 @@ func (in Input) edges(second bool) (edges []graph.Edge) {
 //go:noinline
 func KeyBy[K comparable, T any](s Stream, key func(T) K) Input {
 	e := stage.NewHashEdge(key)
-	return Input{s, e.Layout().Records, operator.KeyTypeOf[K](), e}
+	return Input{s, e.Layout().Records, operator.KeyTypeOf[K](), e, key}
 }
 
 // Keyed is the underlying type of stream.Keyed.

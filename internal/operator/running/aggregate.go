@@ -17,7 +17,8 @@ import (
 func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, a agg.Aggregator[In, Acc, Mid], emit func(K, Mid) Out) declare.Stream {
 	c.Require(emit != nil, "emit")
 	if a != nil { // The state reports a nil aggregator.
-		c.Describe("aggregate", a.Kind())
+		c.Aggregator = a.Kind()
+		c.Describe("aggregate", c.Aggregator)
 		declare.CheckAdd(c, a)
 	}
 	c.Check(agg.Err(a))

@@ -20,6 +20,7 @@ import (
 //
 //go:noinline
 func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) int, skip func(T) bool, emit func(K, []T) Out) declare.Stream {
+	c.Aggregator = fmt.Sprintf("top(%d)", n) // The operator ranks as agg.TopN does.
 	c.Describe("n", n)
 	if n < 1 {
 		c.Failf("top %d: it must be at least 1", n)

@@ -182,6 +182,7 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		s.Convert = a.convert
 		s.Incremental = true
 		s.Schema = a.schema()
+		c.Aggregator = s.Kind
 		c.Describe("aggregate", s.Kind)
 	}
 	s.takeLatest()

@@ -139,3 +139,22 @@ func (b Builder) check() (errs []error) {
 	}
 	return errs
 }
+
+// Warnings names the steps on which Greedy has no effect, each with a remedy.
+func (b Builder) Warnings() (warnings []string) {
+	// Snapshots store the description of the steps, so even the removal of an unused Greedy is a change.
+	const needsRebuild = "; a job that has state must then rebuild it, because a restore refuses a changed pattern"
+	for i, s := range b.steps {
+		switch {
+		case !s.Greedy:
+		case s.Min == s.Max:
+			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the step %q, which captures a fixed "+
+				"number of records; remove it, or repeat the step with Between or AtLeast"+needsRebuild, s.Name))
+		case i == len(b.steps)-1:
+			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the last step %q, because a match is "+
+				"emitted as soon as it is complete; add a step for the record that ends the run, or wait for the end "+
+				"of Within with a final NotFollowedBy whose condition is always false"+needsRebuild, s.Name))
+		}
+	}
+	return warnings
+}

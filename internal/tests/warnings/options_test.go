@@ -1,0 +1,165 @@
+//go:build long
+
+package warnings
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/funcsink"
+	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/connector/jetstream"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/postgres"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/contract/ability"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/stream"
+)
+
+// siddhi-io/siddhi#1405: two or more errors in a minute should give one alert.
+func TestGreedyWithoutEffectIsReported(t *testing.T) {
+	isError, isSuccess := func(e event) bool { return e.N == 1 }, func(e event) bool { return e.N == 0 }
+	errors := pattern.Begin("a", isError)
+	run := errors.AtLeast(2).Greedy()
+	for name, c := range map[string]struct {
+		pattern pattern.Pattern[event]
+		lengths []int64
+		want    string
+	}{
+		"last step":       {run, []int64{2, 2, 2}, `operator "alerts": Greedy has no effect on the last step "a"`},
+		"fixed number":    {errors.Times(6).Greedy().Next("b", isSuccess), []int64{6}, "a fixed number of records"},
+		"end of the run":  {run.Next("b", isSuccess), []int64{6}, ""},
+		"end of the time": {run.NotFollowedBy("end", func(event) bool { return false }), []int64{6}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			alerts, warnings := finish(t, func(j *stream.Job) events {
+				in := input(j, append(series("api", 0, 6), event{"api", 0, 6})...)
+				return stream.Match(stream.KeyBy(in, keyOf), "alerts", c.pattern.Within(time.Minute).SkipPastLast(),
+					func(key string, m pattern.Match[event]) event { return event{Key: key, N: int64(m.Count("a"))} })
+			})
+			wantWarning(t, warnings, c.want)
+			if !slices.EqualFunc(alerts, c.lengths, func(e event, n int64) bool { return e.N == n }) {
+				t.Errorf("got the alerts %v, want the lengths %v", alerts, c.lengths)
+			}
+		})
+	}
+}
+
+// ververica/flink-sql-cookbook#32: a job reads local times into the struct that it also uses for JSON.
+func TestZoneOfACSVFileThatMissesAFieldIsReported(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "sales.csv")
+	expect.NoError(t, os.WriteFile(path, []byte("at\n1970-01-01 09:00:00\n"), 0o600))
+	zone := file.TimeZone(time.FixedZone("Singapore", 8*60*60))
+
+	type sale struct{ At codec.Timestamp }
+	_, warnings := finish(t, func(j *stream.Job) events {
+		sales := stream.From(j, "sales", file.Source(path, file.CSV[sale](zone)))
+		return stream.Map(sales, func(s sale) event { return event{At: s.At.Unix()} })
+	})
+	wantWarning(t, warnings, "options_test.go:", `source "sales": file.TimeZone has no effect on the column "At"`,
+		"the type time.Time")
+
+	type corrected struct{ At time.Time }
+	got, warnings := finish(t, func(j *stream.Job) events {
+		sales := stream.From(j, "sales", file.Source(path, file.CSV[corrected](zone)))
+		return stream.Map(sales, func(s corrected) event { return event{At: s.At.Unix()} })
+	})
+	wantWarning(t, warnings)
+	if want := []event{{At: 60 * 60}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// The connectors are only created, and connect to nothing.
+func TestOptionsOfConnectorsWithoutEffectAreReported(t *testing.T) {
+	type mixed struct {
+		Local *time.Time
+		Other *codec.Timestamp
+	}
+	zone, values := file.TimeZone(time.FixedZone("east", 3600)), codec.JSON[event]()
+	times := func(opts ...file.CSVOption) any { return file.Source("in", file.CSV[mixed](opts...)) }
+	numbers := func(opts ...file.CSVOption) any { return file.Source("in", file.CSV[event](opts...)) }
+	lines := func(opts ...file.Option) *file.Files[string] { return file.Source("in", file.Lines(), opts...) }
+	held, minute := file.HoldEventTime(), time.Minute
+	decode := func(*kafka.Record, func(event, int64)) error { return nil }
+	topic := func(opts ...kafka.SinkOption) *kafka.TopicSink[event] { return kafka.Sink("out", values, opts...) }
+	write := func(context.Context, []event) error { return nil }
+	letters := writeahead.DeadLetter(func(context.Context, *connector.RecordError) error { return nil })
+	rows := postgres.LogOptions(letters)
+	for i, c := range []struct {
+		connector any
+		want      string
+	}{
+		{times(zone), `file.TimeZone has no effect on the column "Other"`},
+		{times(file.TimeZone(time.UTC), file.DayFirst()), ""},
+		{times(file.DecimalComma()), "file.DecimalComma has no effect"},
+		{times(file.Thousands(',')), "file.Thousands has no effect"},
+		{numbers(file.DecimalComma(), file.Thousands('.')), ""},
+		{numbers(zone), "file.TimeZone has no effect, because no field"},
+		{numbers(file.DayFirst()), "file.DayFirst has no effect"},
+		{numbers(file.MonthFirst()), "file.MonthFirst has no effect"},
+		{lines(held), "file.HoldEventTime has no effect"},
+		{lines(file.Remember(time.Hour)), "file.Remember has no effect"},
+		{lines(held, file.Remember(time.Hour), file.Watch(minute)), ""},
+		{ratelimit.Limit(lines(held), ratelimit.PerSecond(1)), "file.HoldEventTime"},
+		{hybrid.Then(hybrid.New(lines(held)), lines()), "file.HoldEventTime"},
+		{kafka.SourceFunc("in", decode, kafka.SkipTombstones()), "kafka.SkipTombstones has no effect"},
+		{kafka.SourceFunc("in", decode, kafka.DecodeTombstones()), "kafka.DecodeTombstones has no effect"},
+		{kafka.SourceFunc("in", decode), ""},
+		{kafka.Source("in", values, kafka.SkipTombstones()), ""},
+		{topic(kafka.Witness()), "kafka.Witness has no effect"},
+		{topic(kafka.TransactionTimeout(minute)), "kafka.TransactionTimeout has no effect"},
+		{topic(kafka.Witness(), kafka.TransactionTimeout(minute), kafka.ExactlyOnce("out")), ""},
+		{kafka.TableSink("out", values, values, kafka.Witness()), ""},
+		{topic(kafka.TransactionTimeout(minute), kafka.DeadLetterTopic("bad")).WriteAhead("out"), ""},
+		{topic().WriteAhead("out", letters), "use kafka.DeadLetterTopic"},
+		{postgres.Sink[event]("out", rows), "use postgres.DeadLetterTable"},
+		{postgres.TableSink[string, event]("out", rows), "use postgres.DeadLetterTable"},
+		{postgres.MultiSink[event](nil, rows), "use postgres.DeadLetterTable"},
+		{postgres.Sink[event]("out", postgres.DeadLetterTable("bad")), ""},
+		{jetstream.Sink("out", "out.a", values, jetstream.LogOptions(letters)), "use jetstream.SkipUnwritable"},
+		{jetstream.Sink("out", "out.a", values, jetstream.SkipUnwritable()), ""},
+		{funcsink.WriteAhead(values, write, funcsink.BatchDelay(minute)), "funcsink.BatchDelay has no effect"},
+		{funcsink.WriteAhead(values, write), ""},
+		{funcsink.New(write, funcsink.BatchDelay(minute)), ""},
+	} {
+		got := ability.Of(c.connector).Warnings
+		if c.want == "" && len(got) > 0 || c.want != "" && len(got) != 1 {
+			t.Errorf("case %d: got %q, want %q", i, got, c.want)
+		} else if c.want != "" {
+			wantWarning(t, got[0], c.want)
+		}
+	}
+	warnings := warningsOf(t, func(j *stream.Job) { stream.To(input(j), "out", topic(kafka.Witness())) })
+	wantWarning(t, warnings, "options_test.go:", `sink "out": kafka.Witness has no effect`)
+}
+
+// The order of keys shares its declaration with the warnings.
+func TestSinksDeclareWhetherTheyNeedTheOrderOfKeys(t *testing.T) {
+	values := codec.JSON[event]()
+	keyed := kafka.KeyedSink("out", func(e event) []byte { return []byte(e.Key) }, values)
+	type wrapper struct{ *kafka.TopicSink[event] }
+	for i, sink := range []any{
+		keyed, keyed.WriteAhead("out"), wrapper{keyed}, kafka.TableSink("out", values, values),
+		kafka.MessageSink("out", values, values), postgres.TableSink[string, event]("out"), postgres.UpsertSink[event]("out"),
+	} {
+		if !ability.NeedsKeyOrder(sink) {
+			t.Errorf("sink %d does not need the order", i)
+		}
+	}
+	for i, sink := range []any{kafka.Sink("out", values), postgres.Sink[event]("out"), wrapper{}} {
+		if ability.NeedsKeyOrder(sink) {
+			t.Errorf("sink %d needs the order", i)
+		}
+	}
+}
