@@ -151,6 +151,21 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 	return all
 }
 
+// NewBroadcastStates implements stage.RestoreNoter.
+func (f *Factory) NewBroadcastStates(op *snapshot.Operator) []string {
+	if f.states.registry == nil {
+		return nil
+	}
+	names := (*cell.Registry)(f.states.registry).BroadcastNames()
+	if op == nil {
+		return names
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, stored := storedState(op, name)
+		return stored
+	})
+}
+
 // RestoreNotes describes how the stored states of an operator would be converted to the states of r.
 func RestoreNotes(r *state.Registry, op *snapshot.Operator) []change.Note {
 	return (&Factory{states: RegistryStates(r)}).RestoreNotes(op)

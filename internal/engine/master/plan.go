@@ -185,7 +185,7 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 			notes = append(notes, change.Incomplete.Notef(newOperatorNote+"; %s", n.ID, c.Completeness(progress(m))))
 		}
 	}
-	return append(notes, decimalNotes(r, g)...)
+	return slices.Concat(notes, broadcastNotes(r, g), decimalNotes(r, g))
 }
 
 const newOperatorNote = "operator %q is not in the snapshot: its state begins empty"

@@ -23,6 +23,8 @@ type RestoreNoter interface {
 	RestoreNotes(op *snapshot.Operator) []change.Note
 	// Completeness states which results do not depend on the records that these subtasks have received.
 	Completeness(stored []snapshot.Subtask) string
+	// NewBroadcastStates returns the names of the declared broadcast states that op lacks. op may be nil.
+	NewBroadcastStates(op *snapshot.Operator) []string
 	// JSONMembers returns snapshot.Operator.JSONMembers, for the notes of a later restore.
 	JSONMembers() map[string][]string
 }

@@ -215,6 +215,16 @@ func describeList(s snapshot.ListState) string {
 // HasBroadcast reports whether broadcast state is declared.
 func (r *Registry) HasBroadcast() bool { return r.broadcast }
 
+// BroadcastNames returns the names of the broadcast states, in declaration order.
+func (r *Registry) BroadcastNames() (names []string) {
+	for _, l := range r.lists {
+		if d := l.Describe(); d.Kind == snapshot.BroadcastMap {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
 // AllowBroadcast sets whether broadcast state may be written from now on.
 func (r *Registry) AllowBroadcast(write bool) { r.writable = write }
 
