@@ -18,8 +18,8 @@ func LoadFirst() Option {
 
 // LoadFirstAtEachStart is like [LoadFirst], but the first stream also waits after each restart, until the operator has
 // read what the second stream holds then. Use it if records must not miss the entries that were written while the job was
-// down. The operator's processing timers and the waits of [WaitForValue] end only after that load. Each restart then takes
-// longer, and an unreachable second stream stops the first and holds those timers.
+// down. The operator's processing timers and the waits of [WaitForValue] end only after that load. Each restart then
+// takes longer, and an unreachable second stream stops the first and holds those timers.
 //
 // It may be passed with or without LoadFirst, and is also an option of table.Enrich. After a restart, the job does not
 // wait for an unbounded source that is not a connector.BacklogReporter, and warns of that. It also warns of a bounded

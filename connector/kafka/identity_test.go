@@ -177,13 +177,14 @@ func (tunneledConn) SetWriteDeadline(time.Time) error { return errors.ErrUnsuppo
 func TestConnectionWithoutDeadlinesIsChecked(t *testing.T) {
 	t.Parallel()
 	a := beginAttempt(newCluster(t))
-	a.config.Opts = append(a.config.Opts, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := a.dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
 		return tunneledConn{conn}, nil
-	}))
+	}
+	a.config.Opts = append(a.config.Opts, kgo.Dialer(dial))
 	a.wantToReach("kfake")
 	a.moveAwayFor(newCluster(t, v1(), kfake.ClusterID("other")))
 	a.wantToReach("kfake")

@@ -80,7 +80,8 @@ func shareOf(affected, total int64) float64 {
 	return float64(affected) / float64(max(total, affected, 1))
 }
 
-// recentShare is the result of recordRule.measure for records within trendWindow. format takes the percentage and the name.
+// recentShare is the result of recordRule.measure for records within trendWindow. format takes the percentage and the
+// name.
 func (f *facts) recentShare(format string, o rest.OperatorReport, affected, total int64) (float64, string) {
 	if affected < minAffected {
 		return 0, ""

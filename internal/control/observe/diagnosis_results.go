@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 )
 
-// This file has the rules about results that are missing. Their findings are remarks, because a join with rare pairs and
-// a filter that passes nothing are healthy. The findings name no key, because they also reach the metrics of Flink.
+// This file has the rules about results that are missing. Their findings are remarks, because a join with rare pairs
+// and a filter that passes nothing are healthy. The findings name no key, because they also reach the metrics of Flink.
 
 // partnerlessJoins reports the joins of State.Partnerless.
 func (f *facts) partnerlessJoins() (all []rest.Finding) {

@@ -149,7 +149,8 @@ func canHoldTime(t reflect.Type) bool {
 	case t.Kind() == reflect.Array:
 		return canHoldTime(t.Elem())
 	case t.Kind() == reflect.Struct:
-		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return canHoldTime(f.Type) })
+		holdsTime := func(f reflect.StructField) bool { return canHoldTime(f.Type) }
+		return slices.ContainsFunc(reflect.VisibleFields(t), holdsTime)
 	}
 	return t.Kind() == reflect.Int64
 }

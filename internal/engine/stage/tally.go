@@ -19,7 +19,8 @@ type Tally struct {
 	deferred    int64
 }
 
-// Example identifies a record for a warning, and gives the cause with its remedy. It is called only if a warning needs it.
+// Example identifies a record for a warning, and gives the cause with its remedy. It is called only if a warning needs
+// it.
 type Example func() (record, cause string)
 
 // Tally returns a new handle for a reason. That takes a lock, so an operator keeps the handle of a frequent reason.
@@ -64,8 +65,8 @@ func (t *Tally) Publish() {
 	t.drops.Add(n)
 }
 
-// ReportCounted adds what a connector has counted under a name to the balance of the operator of ctx, if the name stands
-// for a reason.
+// ReportCounted adds what a connector has counted under a name to the balance of the operator of ctx, if the name
+// stands for a reason.
 func ReportCounted(ctx context.Context, name string, n int64) {
 	switch name {
 	case connector.SkippedCounter:

@@ -2,8 +2,8 @@ package stage
 
 import "sync/atomic"
 
-// Flow counts the batches that the subtasks of a source or a TimeAssigner emit in a scheduled run, which has one process.
-// The subtasks share it. A nil Flow counts nothing.
+// Flow counts the batches that the subtasks of a source or a TimeAssigner emit in a scheduled run, which has one
+// process. The subtasks share it. A nil Flow counts nothing.
 type Flow struct {
 	// Sources has the flows of the sources whose records reach a TimeAssigner. It must not change once a task runs.
 	Sources []*Flow

@@ -219,7 +219,8 @@ func (c *Combiner) limit(ch, leader *channel, overtakesQuiet bool) int64 {
 		return end
 	}
 	limit := c.limitAt(ch.watermark, ch, leader, overtakesQuiet)
-	if stored := ch.edge.stored; stored > ch.watermark { // The channel also stands for the subtask that had this watermark.
+	// After a restore, the channel also stands for the subtask that had the stored watermark.
+	if stored := ch.edge.stored; stored > ch.watermark {
 		limit = min(limit, c.limitAt(stored, ch, leader, overtakesQuiet))
 	}
 	return limit
@@ -251,8 +252,8 @@ func (c *Combiner) limitAt(watermark int64, ch, leader *channel, overtakesQuiet 
 }
 
 // hasMovedOn reports whether the leader has left behind a channel with a watermark and a delay, so that waiting would
-// stall it. In the example of limitAt, that is so if the leader passes 12:00 while the join is idle, or has paused after
-// 12:15: no record of the join can then find a partner that is on time. movedAlone is true in the first case.
+// stall it. In the example of limitAt, that is so if the leader passes 12:00 while the join is idle, or has paused
+// after 12:15: no record of the join can then find a partner that is on time. movedAlone is true in the first case.
 func hasMovedOn(leading, watermark, delay int64, movedAlone bool) bool {
 	reached := earlier(leading, delay)
 	if !movedAlone {

@@ -4,8 +4,8 @@ import "slices"
 
 // A restore must not make one input seem to have moved on from another. Two things could:
 //
-//   - The restored watermarks of several splits or sources reach a channel one after the other, which looks like a move.
-//     An origin therefore sends the notice Advanced before its first watermark that is not a restored one.
+//   - The restored watermarks of several splits or sources reach a channel one after the other, which looks like a
+//     move. An origin therefore sends the notice Advanced before its first watermark that is not a restored one.
 //   - All subtasks of an assigner resume from their lowest watermark, which may be none. Once they are idle, they would
 //     hold and release less than the highest of them did, so the assigner sends that watermark in the notice Stored.
 

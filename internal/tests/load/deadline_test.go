@@ -99,7 +99,8 @@ var waiters = map[string]waiter{
 		newFunction := func(r *state.Registry) broadcastDeadline {
 			return broadcastDeadline{newDeadline(r), state.BroadcastIn[int, int](r, "customers")}
 		}
-		return stream.KeyedBroadcastProcess(stream.Connect(byKey(orders), stream.Broadcast(customers)), "wait", newFunction, load)
+		both := stream.Connect(byKey(orders), stream.Broadcast(customers))
+		return stream.KeyedBroadcastProcess(both, "wait", newFunction, load)
 	},
 }
 
@@ -155,11 +156,13 @@ func (d *downtime) start(parallelism int, opts ...runner.Option) *runner.Handle 
 		results := d.wait(orders, customers, d.load)
 		stream.To(results, "out", d.out)
 		count := func(_ window.Span, n int64) int { return int(n) }
-		stream.To(stream.AggregateAll(results, "count", window.Tumbling(time.Hour), agg.Count[int](), count), "counted", d.counted)
+		counts := stream.AggregateAll(results, "count", window.Tumbling(time.Hour), agg.Count[int](), count)
+		stream.To(counts, "counted", d.counted)
 	}
 	h, err := runner.Start(d.Context(), "deadline", build, append(opts,
 		runner.WithParallelism(parallelism), runner.WithLogger(warningsTo(d.log)),
-		runner.WithOption("execution.checkpointing.dir", d.dir), runner.WithOption("execution.checkpointing.interval", "1 s"))...)
+		runner.WithOption("execution.checkpointing.dir", d.dir),
+		runner.WithOption("execution.checkpointing.interval", "1 s"))...)
 	expect.NoError(d.T, err)
 	d.Cleanup(func() { <-h.Done() })
 	<-time.After(5 * time.Second)

@@ -55,8 +55,8 @@ func (s *source) excuse(by *split) {
 }
 
 // mayMovePastBranch reports whether another input may overtake the idle branch that dates back the records of a source.
-// It need not pass the source for that. Any move is enough, also the one when a split that is behind falls idle. Neither
-// restored watermarks nor the order in which a scheduled run finishes two backlogs are a move.
+// It need not pass the source for that. Any move is enough, also the one when a split that is behind falls idle.
+// Neither restored watermarks nor the order in which a scheduled run finishes two backlogs are a move.
 func (in *input) mayMovePastBranch(s *source) bool {
 	mayMove := in.moved || in.fed && !in.level()
 	return s.datedBack && mayMove && !s.inRun

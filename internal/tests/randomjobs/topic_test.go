@@ -30,7 +30,9 @@ type topic struct {
 const listingTime = 20 * ms
 
 func newTopic(partitions int, bounded bool, slow *slowStart) *topic {
-	return &topic{bounded: bounded, slow: slow, partitions: make([][]record, partitions), readers: map[*topicReader]bool{}}
+	return &topic{
+		bounded: bounded, slow: slow, partitions: make([][]record, partitions), readers: map[*topicReader]bool{},
+	}
 }
 
 func (t *topic) write(partition int, batch []record) {

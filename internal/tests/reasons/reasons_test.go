@@ -113,7 +113,8 @@ var cases = map[health.Reason]reasonCase{
 	// A harness has no --publish-from.
 	health.HeldBack:            {want: 20, add: discard, inHarness: imitated(health.HeldBack).add},
 	health.HeldBackAfterWarmUp: {want: 20, add: discard, inHarness: imitated(health.HeldBackAfterWarmUp).add},
-	// These need a configured directory, a restore after a drain, and a committer. The tests of those features cause them.
+	// These need a configured directory, a restore after a drain, and a committer. The tests of those features cause
+	// them.
 	health.SetAside:    imitated(health.SetAside),
 	health.Reopening:   imitated(health.Reopening),
 	health.AfterMarker: imitated(health.AfterMarker),

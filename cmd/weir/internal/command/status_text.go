@@ -59,7 +59,8 @@ func writeStatus(b *strings.Builder, s jobStatus, width int, parts bool) {
 	writeSplits(b, r)
 }
 
-// writeBalance lists the balance of each call or, if parts is true, of each operator. A job of an older release has none.
+// writeBalance lists the balance of each call or, if parts is true, of each operator. A job of an older release has
+// none.
 func writeBalance(b *strings.Builder, r *rest.Report, parts bool) {
 	operators := r.Operators
 	if !parts {
