@@ -170,7 +170,7 @@ func (k *keyState) explainCountWindow(windows string) string {
 // explainTriggered reports the timers of the trigger, but not what it does then, which only its code knows.
 func (k *keyState) explainTriggered(trigger string) string {
 	var unfired, windowsWithUnfired int64
-	eventTimer, processingTimer := int64(window.NoTimer), int64(window.NoTimer)
+	eventTimer, processingTimer := window.NoTimer, window.NoTimer
 	k.each("triggers", func(e savepoint.Entry) {
 		if n := k.number(e.Value, "Unfired"); n > 0 {
 			unfired += n
