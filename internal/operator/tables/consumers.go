@@ -5,7 +5,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -58,20 +57,17 @@ func Enrich(c *declare.Call, t *Table, out *erased.Type, enrich func(record, row
 	c.Load, c.Lookup = graph.LoadSecondFirst, true
 	c.TakeLoadFirstAtEachStart()
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
-		result, pairs := out.NewPadded(), new(operator.Pairs)
-		k.open = func() error {
-			k.CountLookups(pairs, 0)
-			return nil
-		}
+		result := out.NewPadded()
+		k.open = k.countPairs
 		k.In[0].Receive = k.Loop(func(records *stage.Rows, i int) error {
 			row, err := rows.get()
 			if err != nil {
 				return err
 			}
 			if row.IsNil() {
-				pairs.Alone++
+				k.pairs.Alone++
 			} else {
-				pairs.Found++
+				k.pairs.Found++
 			}
 			return k.Context.Try(func() error {
 				enrich(records.Val(i), row, result)

@@ -42,7 +42,7 @@ func (j *Joiner) matches(a, b erased.Ref) bool {
 
 // join writes the result for two rows, which may be nil, to *to. It returns to, or nil if there is no result. A
 // pair that is set aside has none.
-func (j *Joiner) join(c *stage.Context, a, b, to erased.Ref) (result erased.Ref, err error) {
+func (j *Joiner) join(k *keyed, a, b, to erased.Ref) (result erased.Ref, err error) {
 	if !j.matches(a, b) {
 		return erased.Ref{}, nil
 	}
@@ -50,7 +50,10 @@ func (j *Joiner) join(c *stage.Context, a, b, to erased.Ref) (result erased.Ref,
 	if a.IsNil() {
 		rows.Value, rows.Partner = rows.Partner, nil
 	}
-	err = c.TryStored(rows, func() error {
+	if !a.IsNil() && !b.IsNil() {
+		k.pairs.Found++
+	}
+	err = k.Context.TryStored(rows, func() error {
 		j.Join(a, b, to)
 		result = to
 		return nil
@@ -76,6 +79,7 @@ func (o *joinOp) bind(k *keyed) {
 	k.In[0].Receive = k.changes(o.A.Type, o.applyLeft)
 	k.In[1].Receive = k.changes(o.B.Type, o.applyRight)
 	k.repeatRow = o.repeatRow
+	k.open = k.countPairs
 	k.count.of = o.count
 	k.count.withUnmatched = o.Left
 	k.count.outer = o.Right
@@ -139,7 +143,7 @@ func (o *joinOp) emitJoined(key, a, b erased.Ref, inserted bool) error {
 	if o.k.deferring && o.matches(a, b) {
 		return nil
 	}
-	result, err := o.join(o.k.Context, a, b, o.k.out.value)
+	result, err := o.join(o.k, a, b, o.k.out.value)
 	if err == nil {
 		o.k.out.emit(change{key, result, inserted})
 	}

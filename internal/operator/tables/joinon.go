@@ -133,7 +133,7 @@ func (o *referencesOp) relay(in change) error {
 	if refers || err != nil {
 		return err
 	}
-	result, err := o.join(o.k.Context, in.value, erased.Ref{}, o.answers.value)
+	result, err := o.join(o.k, in.value, erased.Ref{}, o.answers.value)
 	if err == nil {
 		o.usedDirect, o.answers.partial = true, true
 		o.answers.send(change{key: in.key, value: result}, 0)
@@ -154,7 +154,7 @@ func (o *referencesOp) subscribe(to erased.Ref, c change, move int64) {
 }
 
 func (o *referencesOp) answerDirectly(in change, a erased.Ref, move int64) error {
-	result, err := o.join(o.k.Context, a, erased.Ref{}, o.answers.value)
+	result, err := o.join(o.k, a, erased.Ref{}, o.answers.value)
 	if err != nil {
 		return err
 	}
@@ -183,6 +183,7 @@ type matchOp struct {
 }
 
 func (o *matchOp) bind(k *keyed) {
+	k.open = k.countPairs
 	o.k, o.answers = k, newOutput(k.Main, o.Result, o.Answers)
 	o.left, o.right = newRowMap(k.Registry, "left", o.A.Type, o.Subscriptions.collections, o.storedA), newStoredRows(k.Registry, "right", o.B.Type, o.storedB)
 	k.In[0].Receive, k.In[1].Receive = k.loop(o.subscribe), k.changes(o.B.Type, o.applyRight)
@@ -249,7 +250,7 @@ func (o *matchOp) answerAll(b erased.Ref, hash uint32) error {
 }
 
 func (o *matchOp) answer(a change, b erased.Ref, hash uint32, move int64) (err error) {
-	if a.value, err = o.join(o.k.Context, a.value, b, o.answers.value); err == nil {
+	if a.value, err = o.join(o.k, a.value, b, o.answers.value); err == nil {
 		*erased.As[route](o.answers.address) = route(hash)
 		o.answers.partial = o.k.out.partial
 		o.answers.send(a, move)

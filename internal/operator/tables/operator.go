@@ -50,6 +50,8 @@ type keyed struct {
 	// isSource is true if the input is a stream. The stage then begins with the final watermark, so that a
 	// table holds back no event time whatever the watermarks of its input are.
 	isSource bool
+	// pairs is used only by joins; see countPairs.
+	pairs operator.Pairs
 }
 
 func (k *keyed) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -94,6 +96,12 @@ func (k *keyed) Open(c *stage.Context) error {
 		return err
 	}
 	return k.markRestoredRows()
+}
+
+// countPairs is the hook open of a join. Each row meets its partner as soon as both have arrived.
+func (k *keyed) countPairs() error {
+	k.CountLookups(&k.pairs, 0)
+	return nil
 }
 
 // Overdue implements stage.Interruptible.
