@@ -35,12 +35,21 @@ func (g *Graph) overlapWarnings(shareRecords func(results) bool) (warnings []str
 			continue
 		}
 		for _, from := range inputsThat(shareRecords, n, map[results]bool{}) {
-			if from.areMiscountedBy(n) && !from.areSeparatedBy(n) {
+			if from.areMiscountedBy(n) && !from.areSeparatedBy(n) && from.allReach(n) {
 				warnings = append(warnings, fmt.Sprintf("%s: %s %q %s", site(n), kind(n), n.Label(), from.overlaps(n)))
 			}
 		}
 	}
 	return warnings
+}
+
+// allReach reports whether the results have a path to a node on which no operator can drop any. A filter may pass only
+// one result of each key, such as the first total above a limit or the last result of a cumulative window.
+func (r results) allReach(to *Node) bool {
+	return slices.ContainsFunc(to.Inputs, func(e Edge) bool {
+		passesAll := e.Tag == "" && (e.From.Kind == "map" || e.From.Asynchronous)
+		return r == results{e.From, e.Tag} || passesAll && r.allReach(e.From)
+	})
 }
 
 // overlap reports whether the output has the results of windows that share records.
@@ -57,6 +66,9 @@ func (r results) areRunning() bool { return r.tag == "" && slices.Contains(runni
 // areMiscountedBy reports whether the aggregator of a node is wrong if it receives several results of one key.
 func (r results) areMiscountedBy(to *Node) bool {
 	switch {
+	// The function of Reduce need not accumulate: it may fill in missing fields. Only a ranking lists a key twice anyway.
+	case r.Kind == "reduce" && !rankingKind.MatchString(to.Aggregator):
+		return false
 	case sumKind.MatchString(to.Aggregator): // Whatever the key is, a record is in several of the summands.
 		return true
 	case rankingKind.MatchString(to.Aggregator): // A ranking within one key lists the peaks of that key.

@@ -91,6 +91,7 @@ func TestOnlyAggregatesThatMiscountAreReported(t *testing.T) {
 	}
 	sliding, weekly := windowed(recent), windowed(window.Sliding(7*24*time.Hour, 24*time.Hour))
 	filtered := func(s events) events { return stream.Filter(sliding(s), func(e event) bool { return e.N > 9 }) }
+	mapped := func(s events) events { return stream.Map(sliding(s), func(e event) event { return e }) }
 	late := func(s events) events {
 		tag := stream.NewTag[event]("late")
 		return stream.SideOutput(sums(s, "first", recent, stream.LateTo(tag)), tag)
@@ -112,7 +113,9 @@ func TestOnlyAggregatesThatMiscountAreReported(t *testing.T) {
 		want          string
 	}{
 		"sum":                     {sliding, overAll(hours, sum), overlap},
-		"sum after a filter":      {filtered, overAll(hours, sum), overlap},
+		"sum after a filter":      {filtered, overAll(hours, sum), ""},
+		"sum after a map":         {mapped, overAll(hours, sum), overlap},
+		"sum after Reduce":        {reduced, overAll(hours, sum), ""},
 		"sum of the same key":     {sliding, totals, overlap},
 		"sum of one slide":        {sliding, overAll(minutes, sum), ""},
 		"sum of a calendar day":   {weekly, overAll(window.Days(time.UTC), sum), ""},
