@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
@@ -48,7 +47,7 @@ func (k *Keyed) CountLookups(p *Pairs, wait time.Duration) {
 }
 
 func (k *Keyed) firstRecord(rows *stage.Rows, inEventTime bool) stage.FirstRecord {
-	first := stage.FirstRecord{Seen: true, Key: printable.Value(k.Keys().Value(rows.Key(0))), Position: rows.Times[0]}
+	first := stage.FirstRecord{Seen: true, Key: stage.NewKeyText(k.Keys().Value(rows.Key(0))), Position: rows.Times[0]}
 	if !inEventTime {
 		first.Position = k.Context.Now()
 	}

@@ -74,8 +74,8 @@ func (f *facts) diagnose() {
 			waitingAsCause, f.records(timeUnitRule), f.stalls(), aheadAsCause, f.stateBudget(),
 			f.records(failedRule, unmatchedRule),
 			f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
-			f.retainedWAL(), waitingOtherwise, f.records(lateRule, skippedRule), f.partnerlessJoins(), f.missingResults(),
-			f.unchangedState())
+			f.retainedWAL(), waitingOtherwise, f.records(lateRule, skippedRule), f.timesAhead(), f.partnerlessJoins(),
+			f.missingResults(), f.unchangedState())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:
@@ -95,7 +95,8 @@ func (f *facts) diagnose() {
 
 // remarks are the rules whose findings at the level info leave a job healthy.
 var remarks = []string{
-	"restarted", "input-ahead", "late-records", "skipped-records", "no-partner", "no-results", "unchanged-state",
+	"restarted", "input-ahead", "late-records", "skipped-records", "time-ahead", "no-partner", "no-results",
+	"unchanged-state",
 }
 
 func (f *facts) regions() []rest.Finding {

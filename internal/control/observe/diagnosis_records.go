@@ -47,7 +47,8 @@ var (
 	}
 	unmatchedRule = recordRule{
 		name: "unmatched-records", threshold: 0.5,
-		advice: "Check that both streams use the same key, and that the second stream has records.",
+		advice: "Check that both streams use the same key, and that the second stream has records. " +
+			"Its values may also have expired; the log names the retention or the wait.",
 		measure: func(f *facts, o rest.OperatorReport) (float64, string) {
 			from, to := f.trend.from.operators[o.ID], f.trend.to.operators[o.ID]
 			unmatched := to.unmatched - from.unmatched

@@ -28,6 +28,22 @@ func (f *facts) partnerlessJoins() (all []rest.Finding) {
 	return all
 }
 
+// timesAhead reports the sources and assigners that have had event times far ahead of the clock. One such record
+// explains late records for hours, so the finding stays as long as the balance has the reason.
+func (f *facts) timesAhead() (all []rest.Finding) {
+	reason := health.Ahead.Describe()
+	for _, o := range f.Operators {
+		if n := f.state.Reasons[o.ID][health.Ahead]; n > 0 {
+			all = append(all, rest.Finding{
+				Level: rest.LevelInfo, Rule: "time-ahead", Operator: o.ID, Advice: reason.Advice,
+				Summary: fmt.Sprintf("Future timestamps: %s has had %s %s",
+					f.name(o.ID), humanize.Count(n, "record"), reason.Text),
+			})
+		}
+	}
+	return all
+}
+
 // missingResults names the operators at which the stream ends before a sink that has received nothing in this attempt.
 func (f *facts) missingResults() (all []rest.Finding) {
 	if f.trend.elapsed < minTrend { // The first records are still on their way.
@@ -99,7 +115,8 @@ func (f *facts) whyNothing(n *graph.Node) (why, advice string) {
 	case n.EventTime != graph.UsesEventTime:
 		return which + " and has emitted none", "The operator or its function drops the records, or keeps them in state."
 	}
-	const waits = "Windows, patterns and joins may wait for the watermark, which the slowest source sets."
+	const waits = "Windows, patterns and joins may wait for the watermark, which the slowest source sets. " +
+		"weir inspect --key shows what a key waits for."
 	if at := finite(flow.Watermark); at != nil {
 		return which + " and is at the watermark " + humanize.EventTime(*at), waits
 	}

@@ -65,8 +65,9 @@ func (w *PartnerWatch) Check(nodes []*graph.Node, metrics map[string][]*stage.Me
 		}
 		if s.Ended || now.Sub(j.due) >= s.Wait+partnerGrace {
 			j.warned = true
-			w.log.Warn("a join has found no partner for any record", "operator", n.ID,
-				"first_key", redact.Message(s.First[0].Key), "second_key", redact.Message(s.First[1].Key),
+			w.log.Warn("a join has found no partner for any record since this process began", "operator", n.ID,
+				"first_key", redact.Message(s.First[0].Key.String()),
+				"second_key", redact.Message(s.First[1].Key.String()),
 				"advice", noPartnerAdvice)
 		}
 	}

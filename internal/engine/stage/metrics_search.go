@@ -1,6 +1,10 @@
 package stage
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/base/printable"
+)
 
 // PairsCounter counts the pairs that a join has found.
 const PairsCounter = "joinPairsFound"
@@ -26,7 +30,34 @@ type PartnerSearch struct {
 type FirstRecord struct {
 	// Seen is false if the input has delivered nothing.
 	Seen bool
-	// Key is data of the user. It may appear in the log, but not in the status or in a metric.
-	Key      string
+	// Key is nil unless Seen is true.
+	Key      *KeyText `json:",omitzero"`
 	Position int64
+}
+
+// KeyText is a key for a warning. It is data of the user, so it may appear in the log, but not in the status or in a
+// metric. It is formatted only on demand, so that a join with pairs does not call the key's method String.
+type KeyText struct {
+	// key is nil if the text has come from another process.
+	key  any
+	text string
+}
+
+// NewKeyText returns the text of a key, which must not change.
+func NewKeyText(key any) *KeyText { return &KeyText{key: key} }
+
+func (k *KeyText) String() string {
+	if k.key == nil {
+		return k.text
+	}
+	return printable.Value(k.key)
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (k *KeyText) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (k *KeyText) UnmarshalText(text []byte) error {
+	*k = KeyText{text: string(text)}
+	return nil
 }

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -46,6 +48,18 @@ var joins = map[string]joinFunc{
 	},
 	"enrich": func(_ stream.Connected[keyed, keyed], first, second events) events {
 		return table.Enrich(byKey(first), table.Latest(byKey(second), "rows"), "paid", firstOfOuter)
+	},
+	"tables": func(_ stream.Connected[keyed, keyed], first, second events) events {
+		orders, payments := table.Latest(byKey(first), "order-rows"), table.Latest(byKey(second), "payment-rows")
+		table.To(table.Join(orders, payments, "paid", firstOf), "rows", collect.New[table.Upsert[string, event]]())
+		return first
+	},
+	"tables by a foreign key": func(_ stream.Connected[keyed, keyed], first, second events) events {
+		orders, payments := table.Latest(byKey(first), "order-rows"), table.Latest(byKey(second), "payment-rows")
+		own := func(e event) (string, bool) { return e.Key, true }
+		paid := table.LeftJoinOn(orders, payments, "paid", own, firstOfOuter)
+		table.To(paid, "rows", collect.New[table.Upsert[string, event]]())
+		return first
 	},
 }
 
@@ -200,6 +214,7 @@ func TestEventTimeThatIsHoursAheadIsReported(t *testing.T) {
 			discard(stream.From(j, "sales", datagen.Source(-1, local, datagen.Rate(50)), strategy), "out")
 		}))
 		j.awaitWarning("ahead of the clock", "operator=sales", "8 h", "time zone")
+		j.awaitFinding("time-ahead")
 		<-time.After(10 * time.Second)
 		if r := j.report(); r.Health.Rule != "healthy" || r.Totals.RecordsSkipped != 0 {
 			t.Errorf("the health is %+v, and the totals are %+v", r.Health, r.Totals)
@@ -214,5 +229,28 @@ func (j *job) awaitWarning(parts ...string) rest.Report {
 			return errors.New("no warning has " + strings.Join(parts, " and "))
 		}
 		return nil
+	})
+}
+
+// loudKey counts the calls of its method String.
+type loudKey struct{ Name string }
+
+var loudKeyCalls atomic.Int64
+
+func (k loudKey) String() string {
+	loudKeyCalls.Add(1)
+	return k.Name
+}
+
+func TestJoinWithPairsFormatsNoKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := startEmbedded(t, build(t, func(j *stream.Job) {
+			in := stream.KeyBy(source(j, "in", 10, numbered("a-")), func(e event) loudKey { return loudKey{e.Key} })
+			discard(stream.IntervalJoin(stream.Connect(in, in), "paid", 0, time.Minute, firstOf), "out")
+		}))
+		j.finish()
+		if n := loudKeyCalls.Load(); n > 0 {
+			t.Errorf("the job has formatted %d keys", n)
+		}
 	})
 }
