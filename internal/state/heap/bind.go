@@ -19,6 +19,8 @@ func (s *Store[K]) Bind(keys []K, hashes []uint32) { s.bind(keys, hashes, false)
 func (s *Store[K]) BindSome(keys []K, hashes []uint32) int {
 	b := &s.core.cache
 	s.Release() // It updates the limit.
+	// The limit follows recent rows, so these rows may be much larger. The load then stops early, and a quarter of the
+	// keys is tried. A single key is loaded whatever its size, which ends the loop.
 	for n := min(len(keys), s.core.batchLimit()); ; n = (n + 3) / 4 {
 		b.capped, b.cutShort = n > 1, false
 		s.bind(keys[:n], hashes, false)
@@ -42,6 +44,7 @@ func (s *Store[K]) bind(keys []K, hashes []uint32, skipSpans bool) {
 	s.core.bind(hashes[:len(keys)])
 	s.core.touchFields(skipSpans)
 	s.core.readTime()
+	// The encoded keys may point into the caller's slice.
 	s.core.keys = encodedKeys{}
 }
 
@@ -50,9 +53,11 @@ func (s *Store[K]) bind(keys []K, hashes []uint32, skipSpans bool) {
 func (c *core) bind(hashes []uint32) {
 	c.ptrs = resize(c.ptrs, len(hashes))
 	c.open = true
+	// A new batch number lets a cache evict the entries of the previous batch.
 	c.cache.batch += batchStep
 	for grown := true; grown; {
 		c.locate(hashes)
+		// Small tables are in the CPU cache already.
 		if c.usage.arrays > cachedTables {
 			c.touch()
 		}
@@ -62,9 +67,12 @@ func (c *core) bind(hashes []uint32) {
 			grown = c.probeKeys(hashes)
 		}
 		if c.cache.tier != nil {
+			// With a tier the probes insert nothing. admit loads the missing keys, which may move entries.
 			grown = c.admit(hashes)
 		}
 	}
+	// The state handles write to entries without any check. So all entries of the batch are preserved and marked as
+	// changed now, even those that will only be read.
 	switch {
 	case c.cache.tier != nil: // admit has already marked the batch
 	case c.delta.on:
@@ -109,7 +117,8 @@ func (c *core) touchFields(skipSpans bool) {
 		return
 	}
 	for _, f := range c.touched {
-		if !f.ForTimers && (!skipSpans || f.Span == nil) {
+		isPrefetchedLater := skipSpans && f.Span != nil
+		if !f.ForTimers && !isPrefetchedLater {
 			c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
 		}
 	}
@@ -128,7 +137,8 @@ func touchField(f *entry.Field, entries []entry.Ptr, v memory.View) (sum byte) {
 		case f.Block == 0:
 			sum += f.Touch(p, v)
 		default:
-			if blocks = append(blocks, *(*memory.Handle)(unsafe.Add(f.At(p), f.BlockAt))); len(blocks) == len(room) {
+			blocks = append(blocks, *(*memory.Handle)(unsafe.Add(f.At(p), f.BlockAt)))
+			if len(blocks) == len(room) {
 				sum += v.Touch(blocks, f.Block)
 				blocks = room[:0]
 			}
@@ -165,6 +175,7 @@ const minRound = 3
 // lacksWord returns 0 if the position p holds the key, and otherwise 1.
 func lacksWord(p entry.Ptr, key uint64) uint64 {
 	diff := (word(p) ^ key) | uint64(^*entry.Bits(p)&entry.Used)
+	// A number or its negation has the highest bit set, unless the number is 0.
 	return (diff | -diff) >> 63
 }
 
@@ -177,7 +188,8 @@ func (c *core) compareHomes() (left int) {
 		for i := len(ptrs) - 1; i >= 0; i-- {
 			set = 2*set + lacksWord(ptrs[i], words[i])
 		}
-		c.unresolved[w], c.probing[w] = set, set
+		c.unresolved[w] = set
+		c.probing[w] = set
 		left += bits.OnesCount64(set)
 	}
 	return left
@@ -197,11 +209,14 @@ func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
 			t := &c.tables[int(batch[i])-c.groups.First]
 			p := c.at(t, t.wrap(t.home(hashes[i])+distance))
 			sum += *(*uint64)(unsafe.Add(unsafe.Pointer(p), c.size-8))
+			// set & -set is the bit of key i, and the negation of 0 or 1 is a mask. So rest gets the bit if the key is
+			// not here, and used gets it if the position is occupied.
 			rest |= set & -set & -lacksWord(p, words[i])
 			used |= set & -set & -uint64(*entry.Bits(p)/entry.Used)
 			ptrs[i] = p
 		}
 		c.unresolved[w] &^= probing &^ rest
+		// A key that has reached a free position stays unresolved: it is new or displaced.
 		c.probing[w] = rest & used
 		left += bits.OnesCount64(rest & used)
 	}
@@ -223,6 +238,7 @@ func (c *core) probeKeys(hashes []uint32) (grown bool) {
 			}
 			c.ptrs[i] = p
 		}
+		// The key is new or displaced, or another key has the same hash.
 		if *entry.Bits(p)&entry.Used == 0 || !c.is(p, i) {
 			grown = c.findOrInsert(i, h) || grown
 		}
@@ -254,6 +270,8 @@ func (c *core) find(t *table, hash uint32, i int) entry.Ptr {
 	} else {
 		p = c.findKey(t, t.home(hash), maxProbe, hash, i)
 	}
+	// A removal may have freed a position near the home of a displaced key, so a free position does not prove that the
+	// key is absent.
 	if p == nil && t.displaced > 0 {
 		p = c.findKey(t, t.home(c.secondaryOf(i)), t.size, hash, i)
 	}
@@ -297,12 +315,14 @@ func (c *core) insert(hash uint32, i int) (p entry.Ptr, grown bool) {
 		c.grow(g, 1)
 	}
 	p, displaced := c.vacancy(t, hash, func() uint32 { return c.secondaryOf(i) })
+	// Even a free position is preserved, or else the encoder would find a key that is newer than its barrier.
 	if c.preserves() {
 		c.preserve(g, t, c.position(t, p))
 	}
 	if c.cache.lastFlush != nil {
 		t.array.markDirty(c.position(t, p))
 	}
+	// A removal clears only the bits of a position, so the rest may be left from an earlier entry.
 	clear(unsafe.Slice((*uint64)(unsafe.Pointer(p)), c.size/8))
 	c.storeKey(p, i)
 	*entry.Hash(p) = hash

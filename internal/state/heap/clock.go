@@ -23,8 +23,10 @@ func (c *core) Tick() (records int) {
 	c.readTime()
 	switch passed := c.cur.Now - before; {
 	case passed > 1 || passed < 0:
+		// Records have shared a time that was out of date, or the clock was set back.
 		c.pace = 1
 	case passed == 0:
+		// The reading was needless. After exactly one millisecond, the pace stays as it is.
 		c.pace = min(2*c.pace, maxPace)
 	}
 	return c.pace

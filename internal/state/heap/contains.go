@@ -14,6 +14,7 @@ func (c *core) contains(hashes []uint32, found []bool) {
 	c.ptrs = resize(c.ptrs, len(hashes))
 	c.locate(hashes)
 	if c.usage.arrays > cachedTables {
+		// As in bind, loading all homes first lets the cache misses overlap.
 		var sum uint64
 		for _, p := range c.ptrs {
 			sum += *(*uint64)(unsafe.Pointer(p))
@@ -23,7 +24,10 @@ func (c *core) contains(hashes []uint32, found []bool) {
 	for i, hash := range hashes {
 		g := int(c.batch[i]) - c.groups.First
 		t := &c.tables[g]
-		found[i] = t.used > 0 && c.find(t, hash, i) != nil || c.cache.written && c.cache.groups[g].partial
+		hasEntry := t.used > 0 && c.find(t, hash, i) != nil
+		mayHaveRow := c.cache.written && c.cache.groups[g].partial
+		found[i] = hasEntry || mayHaveRow
 	}
-	c.ptrs, c.keys = c.ptrs[:0], encodedKeys{}
+	c.ptrs = c.ptrs[:0]
+	c.keys = encodedKeys{}
 }

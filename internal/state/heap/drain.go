@@ -23,6 +23,7 @@ func (c *core) Drain(limit int, fn func()) (n int, more bool) {
 	c.Release()
 	for d := &c.drain; d.group < len(c.tables); *d = (drainState{group: d.group + 1}) {
 		t := &c.tables[d.group]
+		// A call that resumes finds fewer keys in the table, so keys keeps its first value.
 		for d.keys = max(d.keys, t.used); t.used > 0; d.page++ {
 			base := c.pageAt(t.array, d.page)
 			for used := c.usedAmong(t.array, d.page, t.array.allPositions()); used != 0; used &= used - 1 {
@@ -35,6 +36,8 @@ func (c *core) Drain(limit int, fn func()) (n int, more bool) {
 				c.cur.P = p
 				fn()
 				c.releaseKey(p)
+				// Unlike remove, this closes no gap, because the whole table is emptied. Until then a lookup could stop
+				// at the gap and miss its key.
 				*entry.Bits(p) = 0
 				t.used--
 				n++
@@ -42,7 +45,8 @@ func (c *core) Drain(limit int, fn func()) (n int, more bool) {
 		}
 		c.recycle(t, d.keys)
 	}
-	c.cur.P, c.drain = nil, drainState{}
+	c.cur.P = nil
+	c.drain = drainState{}
 	return n, false
 }
 
@@ -51,9 +55,11 @@ func (c *core) recycle(t *table, keys uint32) {
 	switch {
 	case t.array == nil:
 	case t.size > pagePositions && keys < t.limit/8:
+		// The size is that of a past peak, and every later drain would scan all of it for a few keys.
 		c.drop(t.array)
 		*t = c.emptyTable()
 	default:
-		t.displaced, t.array.cluster = 0, cluster{}
+		t.displaced = 0
+		t.array.cluster = cluster{}
 	}
 }

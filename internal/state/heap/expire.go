@@ -52,8 +52,10 @@ func (c *core) addToSweep(f *entry.Field) {
 
 // sweepTables removes expired state from the tables after a batch.
 func (c *core) sweepTables(s *sweep, records int) {
-	yields := c.sweepPositions(s, c.perRecord*records)
-	s.behind = !s.lenient && (s.behind || yields)
+	foundMuch := c.sweepPositions(s, c.perRecord*records)
+	// A small batch pays for too few positions to show that the sweep has caught up. Only a whole turn ends that state.
+	needsTurns := s.behind || foundMuch
+	s.behind = needsTurns && !s.lenient
 	for turn := 0; s.behind && turn < maxTurns; turn++ {
 		s.behind = c.sweepPositions(s, turnPositions)
 	}
@@ -63,6 +65,7 @@ func (c *core) sweepTables(s *sweep, records int) {
 // stops after one round, and reports whether the sweep is behind.
 func (c *core) sweepPositions(s *sweep, n int) (behind bool) {
 	left, emptied := n, 0
+	// The sweep may begin in the middle of a table, so a whole round visits that table twice.
 	for passed := 0; left > 0 && passed <= len(c.tables); {
 		t := &c.tables[s.next.group]
 		if t.used == 0 || s.next.pos >= t.size {
@@ -74,6 +77,7 @@ func (c *core) sweepPositions(s *sweep, n int) (behind bool) {
 		left -= int(to - s.next.pos)
 		emptied += c.sweepRun(s, t, to)
 	}
+	// If positions are left, the sweep has seen every entry, and so is not behind.
 	return left == 0 && emptied*behindShare > n
 }
 
@@ -84,7 +88,8 @@ func (c *core) sweepRun(s *sweep, t *table, to uint32) (emptied int) {
 	for pos := s.next.pos; pos < to; pos++ {
 		p := c.at(t, pos)
 		bits := *entry.Bits(p)
-		if bits&mask == 0 || bits&entry.Used == 0 || !s.mayHaveExpired(p, c.cur.Now) {
+		hasSweptField := bits&mask != 0 && bits&entry.Used != 0
+		if !hasSweptField || !s.mayHaveExpired(p, c.cur.Now) {
 			continue
 		}
 		c.preserveAt(g, t, pos)
@@ -95,10 +100,12 @@ func (c *core) sweepRun(s *sweep, t *table, to uint32) (emptied int) {
 		}
 		if *entry.Bits(p) != bits {
 			emptied++
+			// The entry has lost a whole field, which its row in the tier or the last snapshot may still have.
 			if c.cache.tier != nil || c.delta.on {
 				c.markChanged(p)
 			}
 		}
+		// A large map that has lost only some entries must be marked too; see delta_patch.go.
 		c.markExpired(p)
 		if *entry.Bits(p)&entry.Present == 0 {
 			c.empties = append(c.empties, location{g, pos})

@@ -25,6 +25,7 @@ func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
 			add(*entry.Hash(p), s.core.encodedKey(p, view))
 		}
 	}
+	// The tier may have keys that are not cached.
 	if s.core.cache.tier != nil && s.core.cache.groups[group-s.core.groups.First].partial {
 		s.core.tierKeys(group, add)
 	}

@@ -61,6 +61,7 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 		found = append(found, piece)
 		return err
 	}
+	// If the collection has spilled, its head leads to the elements on disk, and value is only its tail.
 	for err == nil && len(heads) > 0 {
 		var h spill.StoredHead
 		if h, heads, err = spill.CutHead(heads); err == nil && h.Field == field {
@@ -88,6 +89,7 @@ func (c *core) peekEntry(p entry.Ptr, f *entry.Field, admit func(int) error) (va
 		err = admit(size)
 	}
 	if err == nil && f.Has(p) {
+		// An empty value must not be nil, which means that it is absent.
 		value, err = f.Append([]byte{}, p, v)
 	}
 	if err == nil && f.Spilled(p) > 0 {

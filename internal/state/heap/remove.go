@@ -15,7 +15,10 @@ func (c *core) Release() {
 	if !c.open {
 		return
 	}
-	c.open, c.cur.P = false, nil
+	c.open = false
+	c.cur.P = nil
+	// A removal moves other entries and so invalidates ptrs. All empty entries are therefore listed before any is
+	// removed.
 	for _, p := range c.ptrs {
 		if *entry.Bits(p)&entry.Present == 0 {
 			c.empties = append(c.empties, c.locationOf(p))
@@ -23,6 +26,7 @@ func (c *core) Release() {
 	}
 	c.removeEmpties()
 	records := len(c.ptrs)
+	// Each record pays for a little maintenance, so the work follows the input and needs no goroutine.
 	for _, s := range c.sweeps {
 		c.sweepTables(s, records)
 		if c.cache.tier != nil {
@@ -35,6 +39,7 @@ func (c *core) Release() {
 	if c.cache.tier != nil {
 		c.noteBatch(records)
 	}
+	// Shrinking follows the removals and the sweeps, so that it sees what they have freed.
 	c.maintain(records)
 	c.ptrs = c.ptrs[:0]
 	c.resampleUsage()
@@ -52,10 +57,15 @@ func (c *core) removeEmpties() {
 		last := len(c.empties) - 1
 		e := c.empties[last]
 		t := &c.tables[e.group]
-		if p := c.at(t, e.pos); *entry.Bits(p)&(entry.Used|entry.Present) != entry.Used || c.cache.tier != nil && c.deferRemoval(e.group, p) {
+		p := c.at(t, e.pos)
+		isEmpty := *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used
+		// An empty entry hides the key's row in the tier. If it were removed now, the next read would load that row.
+		hidesRow := isEmpty && c.cache.tier != nil && c.deferRemoval(e.group, p)
+		if !isEmpty || hidesRow {
 			c.empties = c.empties[:last]
 			continue
 		}
+		// The location stays in the list, and is checked again for the entry that moves into it.
 		c.remove(e.group, t, e.pos)
 	}
 }
@@ -64,6 +74,7 @@ func (c *core) removeEmpties() {
 // their homes allow and keep their order.
 func (c *core) remove(group int, t *table, pos uint32) {
 	hole := c.at(t, pos)
+	// recordRemoval reads the key, so it precedes releaseKey.
 	if c.delta.on {
 		c.recordRemoval(group, hole)
 	}
@@ -82,13 +93,18 @@ func (c *core) remove(group int, t *table, pos uint32) {
 		if bits&entry.Used == 0 {
 			break
 		}
+		// If the entry's home is after the hole, a probe would not find the entry in the hole. Later entries may still
+		// move.
 		if t.distance(c.homeOf(t, p), next) < t.distance(pos, next) {
 			continue
 		}
+		// This position becomes the hole, which the next move or the end of the loop overwrites.
 		c.preserveAt(group, t, next)
 		copyEntry(hole, p, c.size)
+		// The dirty bits belong to positions, and do not move with the entry.
 		t.array.markDirty(pos)
 		if bits&entry.Present == 0 {
+			// The entry is empty too, and empties has only its old position.
 			c.empties = append(c.empties, location{group, pos})
 		}
 		hole, pos = p, next
@@ -96,6 +112,7 @@ func (c *core) remove(group int, t *table, pos uint32) {
 	*entry.Bits(hole) = 0
 }
 
+// preserveAt is preserve without a call in the common case that there is nothing to do.
 func (c *core) preserveAt(group int, t *table, pos uint32) {
 	if c.preserves() {
 		c.preserve(group, t, pos)

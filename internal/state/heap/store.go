@@ -184,6 +184,7 @@ type location struct {
 // set. If New fails or panics, the caller still owns the tier.
 func New[K comparable](o Options) (_ *Store[K], err error) {
 	s, made := &Store[K]{}, false
+	// A flag decides and not err, because init panics if the budget is exhausted or the tier fails.
 	defer func() {
 		if !made {
 			s.core.abandon()
@@ -219,7 +220,8 @@ func (c *core) abandon() {
 
 // init initializes the store for keys in the format f.
 func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
-	if o.Cursor == nil || o.Pool == nil || o.Range.Len() == 0 || o.Range.First < 0 || o.Range.Last >= o.MaxParallelism {
+	isValidRange := o.Range.Len() != 0 && o.Range.First >= 0 && o.Range.Last < o.MaxParallelism
+	if o.Cursor == nil || o.Pool == nil || !isValidRange {
 		return fmt.Errorf("invalid options: a cursor, a pool and a non-empty range of key groups below %d are required; the range is %v", o.MaxParallelism, o.Range)
 	}
 	layout, slot := keyLayoutOf(f)
@@ -261,10 +263,12 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
 	}
 	c.holders.Store(1) // Each snapshot is a further holder, and may outlive Close.
+	// A delta is written from the tables, so it requires that they hold all state. Those of a filled tier do not.
 	if o.Incremental && !o.Filled {
 		c.startDeltas()
 	}
-	o.Cursor.Arena, o.Cursor.Snapshots = c.arena, nil
+	o.Cursor.Arena = c.arena
+	o.Cursor.Snapshots = nil
 	if o.Tier != nil || o.Incremental {
 		o.Cursor.Snapshots = &c.seq
 	}
@@ -309,7 +313,8 @@ func (c *core) registerFields(fields []*entry.Field) error {
 				return fmt.Errorf("more than one field of kind %s", f.Kind)
 			}
 			c.domains[d].init(f, c.pool, c.arena.Fail)
-			c.timed, c.cur.Timers = true, registrar{c}
+			c.timed = true
+			c.cur.Timers = registrar{c}
 		}
 		if f.TTL {
 			c.now = c.clock
@@ -328,6 +333,7 @@ func (c *core) Entries() []entry.Ptr { return c.ptrs }
 // Key returns the key of the current entry. There must be a current entry. The caller may keep the
 // key.
 func (s *Store[K]) Key() K {
+	// The entry holds the bytes of a K, so nothing needs to be decoded.
 	if s.inMemory && s.core.keyLayout != keyText {
 		return *(*K)(keyAt(s.core.cur.P))
 	}
@@ -366,7 +372,9 @@ func (s *Store[K]) Lookup(key K, hash uint32) bool {
 // Close frees the store's memory and closes its tier. If snapshots are still unreleased, this
 // happens when the last of them is released. The store must not be used afterwards.
 func (c *core) Close() {
-	c.cur.P, c.cur.Arena, c.cur.Timers = nil, nil, nil
+	c.cur.P = nil
+	c.cur.Arena = nil
+	c.cur.Timers = nil
 	if c.load.rows != nil { // A restore has failed.
 		c.load.rows.Abort()
 	}

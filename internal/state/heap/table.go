@@ -92,7 +92,9 @@ func reciprocal(d uint64) uint64 { return math.MaxUint64/d + 1 }
 func (c *core) allocArray(positions uint32) (*array, error) {
 	pages := int(max(positions>>pageShift, 1))
 	entries := int(positions) * int(c.size)
+	// One allocation holds the entries, then the dirty bitmaps if there is a tier, then the page words.
 	size := entries + pages*c.bytesPerPage()
+	// The report comes first, so that a budget error of this allocation counts it.
 	c.reportUsage(size, 0)
 	mem, err := c.pool.Alloc(size)
 	if err != nil {
@@ -109,6 +111,7 @@ func (c *core) allocArray(positions uint32) (*array, error) {
 	}
 	if c.cache.tier != nil {
 		a.dirty = unsafe.Slice((*atomic.Uint64)(unsafe.Add(base, entries)), pages)
+		// A set bit only means that the entry may be dirty. With all bits set, moveTo need not carry them over.
 		for i := range a.dirty {
 			a.dirty[i].Store(a.allPositions())
 		}
@@ -146,6 +149,7 @@ func (a *array) stamp(page, seq uint32) {
 //go:noinline
 func (a *array) restamp(page, seq uint32) {
 	a.lock(page)
+	// This store also releases the lock. Without the lock, the encoder's unlock could overwrite the new number.
 	a.pages[page].Store(seq << 1)
 }
 
@@ -192,6 +196,7 @@ func (c *core) moveTo(group int, a *array) {
 	*t = c.newTable(a)
 	if c.cache.tier != nil {
 		if a.size < old.size {
+			// The old cursor may be beyond the end of the smaller table.
 			c.cache.groups[group].cursor = 0
 		}
 		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
@@ -199,6 +204,7 @@ func (c *core) moveTo(group int, a *array) {
 	if old.array == nil {
 		return
 	}
+	// The old array is only read, so nothing needs to be preserved. Pending snapshots keep it, and go on reading it.
 	clustered := c.wouldCluster(&old, t)
 	for pos := range old.size {
 		if p := c.at(&old, pos); *entry.Bits(p)&entry.Used != 0 {
@@ -210,6 +216,8 @@ func (c *core) moveTo(group int, a *array) {
 
 func (c *core) newTable(a *array) table {
 	if c.delta.on {
+		// The entries will come from other pages, so every page counts as written. A delta then checks each entry's own
+		// number.
 		for i := range a.pages {
 			a.pages[i].Store(c.seq << 1)
 		}
@@ -234,7 +242,10 @@ func (c *core) transfer(t *table, from entry.Ptr, clustered bool) {
 	if displaced != 0 {
 		t.displaced++
 	}
-	if bits&entry.Displaced != displaced && c.timed {
+	// A timer reference leads either to the home or to the secondary home, so the old reference no longer finds an
+	// entry that has changed between them.
+	changedHome := bits&entry.Displaced != displaced
+	if changedHome && c.timed {
 		c.reindex(p)
 	}
 }
@@ -248,6 +259,7 @@ func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (entry.Pt
 		}
 		t.noteOverflow(home)
 	}
+	// This probe has no bound, and succeeds because a table grows before it is full.
 	return c.free(t, t.home(secondary()), t.size), entry.Displaced
 }
 

@@ -68,6 +68,7 @@ func (c *core) reportUsage(moreArrays, moreArena int) {
 		return
 	}
 	arrays, arena := float64(u.arrays)+float64(moreArrays), float64(c.arena.Extent()+moreArena)
+	// The bytes that a field keeps outside the entries are known exactly, so the shares divide only the rest.
 	for _, f := range c.fields {
 		arena -= float64(f.Outside)
 	}
@@ -152,10 +153,15 @@ func (c *core) sampleUsage() {
 	left := usageSample
 	places := usagePositions
 	encoded := 0
+	// The sample is spread over the key groups.
 	each := max(usageSample/len(c.tables), 1)
 	for i := range c.tables {
 		t, taken := &c.tables[i], 0
-		for pos := uint32(0); t.array != nil && pos < t.size && taken < each && left > 0 && places > 0 && encoded < usageBytes; pos++ {
+		for pos := uint32(0); pos < t.positions() && taken < each; pos++ {
+			isComplete := left <= 0 || places <= 0 || encoded >= usageBytes
+			if isComplete {
+				break
+			}
 			places--
 			if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
 				encoded += c.measure(p)
@@ -181,14 +187,17 @@ func (c *core) measure(p entry.Ptr) (encoded int) {
 		if isInline(f) || !f.Has(p) {
 			continue
 		}
+		// Encoding a large collection or value would copy it, so its size in memory is used instead.
 		if f.Exceeds(p, c.arena.View(), usageBytes) {
 			n := f.Collection.Bytes(p, c.arena.View(), math.MaxInt)
-			u.shares[i], encoded = u.shares[i]+float64(n), encoded+n
+			u.shares[i] += float64(n)
+			encoded += n
 			continue
 		}
 		if f.Span != nil {
 			if n := f.Span(p, false).Len; n > usageBytes {
-				u.shares[i], encoded = u.shares[i]+float64(n), encoded+n
+				u.shares[i] += float64(n)
+				encoded += n
 				continue
 			}
 		}
