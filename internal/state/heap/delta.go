@@ -15,6 +15,14 @@ import (
 // snapshots taken before it was last current (entryMeta). Each page records the number taken before
 // its last write. Removed keys are listed per checkpoint interval. So a delta can be written
 // against an earlier snapshot no matter how many snapshots in between have failed.
+//
+// A key that was current after snapshot n has a number of at least n. The delta against n thus holds the entries with
+// such a number, whether they were written or only read, and the keys removed in the intervals from n on. Only the
+// lists of removed keys limit how far back a delta can reach. They are dropped when a later checkpoint has completed
+// (Completed), or when they grow too large. A snapshot that has nothing left to build on is written in full.
+
+// noSnapshot stands in for the number of a snapshot where there is none. The changes since noSnapshot are all state.
+const noSnapshot = 0
 
 // firstSnapshot is the number of the state that a store starts with, restored or empty. Snapshot
 // numbers count up from it.
@@ -44,8 +52,9 @@ type deltaTracker struct {
 	limit   int
 	// touched is the number of snapshots taken before the state was last accessed.
 	touched uint32
-	spare   *removals
-	// mergeFrom is the oldest snapshot against which a merged delta may be requested, or 0. earlier holds the
+	// spare is an interval that has been dropped, and whose buffers the next interval reuses. It may be nil.
+	spare *removals
+	// mergeFrom is the oldest snapshot against which a merged delta may be requested, or noSnapshot. earlier holds the
 	// removals from there up to removed, as far as they fit.
 	mergeFrom atomic.Uint32
 	earlier   earlierRemovals
@@ -119,6 +128,7 @@ func (c *core) newRemovals() *removals {
 func (c *core) markBatch() {
 	c.delta.touched = c.seq
 	c.preserveBatch()
+	// This is markChanged for a store without a tier, without a call for each record.
 	seq, at := c.seq, c.size-seqSize
 	for _, p := range c.ptrs {
 		if marked := (*uint32)(unsafe.Add(unsafe.Pointer(p), at)); *marked&^inTierBit != seq {
@@ -141,7 +151,9 @@ func (c *core) recordRemoval(group int, p entry.Ptr) {
 	i := &c.delta
 	i.touched = c.seq
 	r := i.removed[len(i.removed)-1]
-	if *c.seqOf(p) == c.seq || r.lost {
+	// Only an entry that was created in this interval has the current number without inTierBit (see markNew).
+	isNew := *c.seqOf(p) == c.seq
+	if isNew || r.lost {
 		return
 	}
 	if r.groups == nil {
@@ -152,6 +164,7 @@ func (c *core) recordRemoval(group int, p entry.Ptr) {
 	n := len(r.groups[group]) - before
 	r.bytes += n
 	i.bytes += n
+	// While no checkpoint completes, the lists would grow without a bound. A full snapshot does not need them.
 	if i.bytes > i.limit {
 		c.discardRemovals()
 	}
@@ -161,7 +174,8 @@ func (c *core) recordRemoval(group int, p entry.Ptr) {
 // completes.
 func (c *core) discardRemovals() {
 	i := &c.delta
-	i.bytes, i.earlier = 0, earlierRemovals{}
+	i.bytes = 0
+	i.earlier = earlierRemovals{}
 	i.removed = []*removals{{since: c.seq, lost: true}}
 }
 
@@ -170,6 +184,7 @@ func (c *core) discardRemovals() {
 func (c *core) endInterval() (removed []*removals, floor uint32) {
 	i := &c.delta
 	keep := i.keep.Load()
+	// Only a merge can still need the intervals before keep, so they move to earlier or are dropped.
 	for len(i.removed) > 1 && i.removed[0].since < keep {
 		i.bytes -= i.removed[0].bytes
 		i.earlier = i.earlier.with(i.removed[0], i.mergeFrom.Load(), i.limit/earlierShare)
@@ -178,14 +193,19 @@ func (c *core) endInterval() (removed []*removals, floor uint32) {
 		}
 		i.removed = slices.Delete(i.removed, 0, 1)
 	}
+	// The encoder gets a slice of its own, because the stage goes on changing i.removed. The intervals in it have
+	// ended, so they no longer change.
 	removed = slices.Clone(i.removed)
 	floor = cmp.Or(i.earlier.since, removed[0].since)
 	if removed[0].lost {
+		// No delta can span a lost interval, so the floor is the snapshot at its end. Only the first interval can be
+		// lost, because discardRemovals drops all others.
 		floor = c.seq
 		if len(removed) > 1 {
 			floor = removed[1].since
 		}
 	}
+	// The limit follows the size of the state. It is updated only here, so that a removal needs just a comparison.
 	var tables int64
 	for g := range c.tables {
 		tables += c.bytesOf(c.tables[g].positions())
@@ -208,6 +228,7 @@ func (f *Frozen) CanEncodeDelta(since uint32) bool {
 // Unchanged reports whether the state is known not to have changed since the earlier snapshot
 // since.
 func (f *Frozen) Unchanged(since uint32) bool {
+	// An access after the snapshot since would have set touched to at least since.
 	return f.CanEncodeDelta(since) && f.touched < since
 }
 
@@ -215,6 +236,7 @@ func (f *Frozen) Unchanged(since uint32) bool {
 // Any goroutine may call it.
 func (f *Frozen) Completed(number uint32) {
 	i := &f.core.delta
+	// Several snapshots may be written at once, and an older one must not lower keep.
 	for keep := i.keep.Load(); keep < number && !i.keep.CompareAndSwap(keep, number); {
 		keep = i.keep.Load()
 	}
@@ -257,6 +279,7 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 		return err
 	}
 	for _, r := range f.removed {
+		// The snapshot since already lacks the keys that were removed before it.
 		if r.since < since || r.groups == nil {
 			continue
 		}
@@ -265,6 +288,8 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 		}
 	}
 	slices.SortFunc(s.removed, Key.Compare)
+	// A restore discards the older state of each listed key. So a removed key is one that is listed, but has no value
+	// in the sections that follow.
 	if err := f.changedKeys(w); err != nil {
 		return err
 	}
@@ -281,6 +306,7 @@ func (f *Frozen) changedKeys(w GroupWriter) error {
 	removed := s.removed
 	var last Key
 	take := func(k Key) {
+		// A key may have been removed several times, and may have an entry again.
 		if count == 0 || last.Compare(k) != 0 {
 			data = snapshot.AppendItem(data, f.core.keyBytes, k.Encoded)
 			count++
@@ -300,6 +326,7 @@ func (f *Frozen) changedKeys(w GroupWriter) error {
 		take(k)
 	}
 	s.data = data
+	// The keys point into the lists of removals, which the pooled scratch must not keep alive.
 	clear(s.removed)
 	if count == 0 {
 		return nil

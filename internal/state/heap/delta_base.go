@@ -66,7 +66,9 @@ func (l *link) baseBytes() (n int64) {
 // exceeds its state.
 func (l *link) isDue(state int64) bool {
 	base := l.baseBytes()
-	return len(l.files) > 1 && l.bytes() > base+base/chainShare || len(l.files) >= chainFiles || l.holdsPeak(state)
+	isTooLarge := len(l.files) > 1 && l.bytes() > base+base/chainShare
+	hasTooManyFiles := len(l.files) >= chainFiles
+	return isTooLarge || hasTooManyFiles || l.holdsPeak(state)
 }
 
 // holdsPeak reports whether a base is from a time with much more state than there is now.
@@ -81,7 +83,10 @@ func (l *link) isOvergrown(p ChainPart) bool {
 	if l.number == firstSnapshot { // Most of the bases may have expired while the job was not running.
 		state = min(state, p.Bytes())
 	}
-	return l.bytes() > max(chainLimit*state, chainSmallBytes) || len(l.files) > chainFiles+chainParts
+	isTooLarge := l.bytes() > max(chainLimit*state, chainSmallBytes)
+	// Replacing all bases takes up to chainParts checkpoints, and each of them adds a file.
+	hasTooManyFiles := len(l.files) > chainFiles+chainParts
+	return isTooLarge || hasTooManyFiles
 }
 
 // basesToReplace returns the number of key groups whose full state the next file holds. Their share is at least that
@@ -95,6 +100,7 @@ func (l *link) basesToReplace(state int64) int {
 	case l.bytes() <= chainSmallBytes:
 		return all
 	}
+	// The bases in the last file are not changes, so the mean covers only its other key groups.
 	last := len(l.files) - 1
 	changes, changedGroups := l.files[last].Size, all
 	for _, b := range l.bases {
@@ -128,6 +134,7 @@ func (l *link) oldestBases(n int) []bool {
 func (l *link) replaceBases(whole []bool, sizes []int64, state int64) {
 	last := len(l.files) - 1
 	first := last
+	// The previous link shares the slice, and is needed again if this checkpoint fails.
 	l.bases = slices.Clone(l.bases)
 	for g := range l.bases {
 		if whole[g] {

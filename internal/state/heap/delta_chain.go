@@ -90,11 +90,14 @@ func (c *Chain) Store(ctx context.Context, p ChainPart, up *snapshot.Upload, sub
 	var names []string
 	for _, file := range next.files {
 		names = append(names, file.Name)
+		// The files of earlier snapshots need a reference. A file that was just written is part of the upload already.
 		if f, ok := up.Usable(file.Name); ok {
 			up.Refer(f)
 		}
 	}
-	sub.File, sub.Deltas = names[0], names[1:]
+	sub.File = names[0]
+	sub.Deltas = names[1:]
+	// The checkpoint may still fail. A later snapshot builds on this link only once its files are usable.
 	c.mu.Lock()
 	c.links = append(c.links, next)
 	c.mu.Unlock()
@@ -106,13 +109,17 @@ func (c *Chain) last(p ChainPart, up *snapshot.Upload) *link {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, l := range slices.Backward(c.links) {
+		// The link's checkpoint may be in progress or may have failed, so an older link is tried.
 		if !l.usable(p, up) {
 			continue
 		}
 		c.links = slices.Clone(c.links[i:])
+		// Completed lets the stage drop lists of removed keys, so the stage must first know which of them a merge
+		// needs.
 		p.MayMergeFrom(l.mergeFrom())
 		p.Completed(l.number)
-		// If writing all state has failed, as it does when it exceeds the timeout, the next snapshot replaces a part.
+		// An overgrown chain is replaced by one file with all state, but that is tried only once for each link. If it
+		// fails, as it does when it exceeds the timeout, the next snapshot replaces a part.
 		if l.isOvergrown(p) && c.replaced != l.number {
 			c.replaced = l.number
 			return nil
@@ -133,6 +140,7 @@ func (l *link) usable(p ChainPart, up *snapshot.Upload) bool {
 			return false
 		}
 		if l.states != nil {
+			// A restored link learns the sizes of its files only here.
 			l.files[i] = f
 		}
 	}
@@ -159,13 +167,17 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 	}
 	switch {
 	case replaced == all:
+		// A new chain begins. The number of this empty link is noSnapshot, so the file holds all state.
 		l = &link{bases: make([]groupBase, all)}
 	case replaced > 0:
+		// The file holds some new bases, and a delta against l for the other key groups.
 	case p.Unchanged(l.number):
+		// The files of l already hold this state, so nothing is written.
 		next := *l
 		next.number = p.Number()
 		return &next, nil
 	default:
+		// The file is a plain delta, and may replace the last tiny deltas.
 		l, level = l.beforeMerge(p)
 	}
 	w := &chainWriter{part: p, operator: p.Operator(), since: l.number, whole: l.oldestBases(replaced)}
@@ -186,7 +198,7 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 type chainWriter struct {
 	part     ChainPart
 	operator string
-	// since is the snapshot that the delta is relative to, or 0 for a file with all state.
+	// since is the snapshot that the delta is relative to, or noSnapshot for a file with all state.
 	since uint32
 	// whole is true for each key group whose full state is written. write sets sizes to the bytes of each.
 	whole []bool
@@ -195,7 +207,7 @@ type chainWriter struct {
 
 func (c *chainWriter) write(ctx context.Context, to io.Writer) (err error) {
 	newWriter := snapshot.NewFileWriter
-	if c.since != 0 {
+	if c.since != noSnapshot {
 		newWriter = snapshot.NewDeltaWriter
 		if c.part.HasPatches() {
 			newWriter = snapshot.NewPatchWriter
@@ -222,9 +234,10 @@ func (c *chainWriter) group(w *snapshot.FileWriter, g int) error {
 	to := &lazyGroup{file: w, group: g, sections: w.Operator(c.operator, c.part.KeyFormat())}
 	var err error
 	switch {
-	case c.since == 0:
+	case c.since == noSnapshot:
 		err = c.part.EncodeGroup(g, to)
 	case c.whole[g-c.part.Groups().First]:
+		// AllKeys makes the key group's state in the earlier files obsolete. It is needed even if no key is left.
 		if err = to.Section(snapshot.State{Kind: snapshot.AllKeys}, 0, nil); err == nil {
 			err = c.part.EncodeGroup(g, to)
 		}

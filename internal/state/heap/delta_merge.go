@@ -37,11 +37,14 @@ func (l *link) mergeFrom() uint32 {
 func (l *link) beforeMerge(p ChainPart) (rest *link, level int) {
 	const replaced = mergeWidth - 1
 	rest = new(*l)
+	// A delta cannot be merged if the store no longer knows the removals since its snapshot. Those are the oldest
+	// deltas, so tiny still describes the last files.
 	rest.tiny = slices.DeleteFunc(slices.Clone(l.tiny), func(d tinyDelta) bool { return !p.CanEncodeDelta(d.since) })
 	// Levels never rise toward the end of the chain, so it is enough to check the first replaced delta.
 	for first := len(rest.tiny) - replaced; first >= 0 && rest.tiny[first].level == level; first -= replaced {
 		rest.number = rest.tiny[first].since
-		rest.tiny, rest.files = rest.tiny[:first], rest.files[:len(rest.files)-replaced]
+		rest.tiny = rest.tiny[:first]
+		rest.files = rest.files[:len(rest.files)-replaced]
 		level++
 	}
 	return rest, level
@@ -50,7 +53,9 @@ func (l *link) beforeMerge(p ChainPart) (rest *link, level int) {
 // tinyAfter returns link.tiny for the link that adds the delta f to l.
 func (l *link) tinyAfter(f snapshot.File, level int) []tinyDelta {
 	if f.Size >= l.baseBytes()/tinyShare {
+		// A merge replaces only the last files, so the tiny deltas before this one stay as they are.
 		return nil
 	}
+	// Other links share the array, so append must copy it.
 	return append(slices.Clip(l.tiny), tinyDelta{l.number, level})
 }

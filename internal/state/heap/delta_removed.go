@@ -32,7 +32,7 @@ func parseRemoved(keys []Key, list []byte, keyBytes int) ([]Key, error) {
 // earlierRemovals holds the keys that were removed in consecutive intervals before the last completed checkpoint.
 // An interval without removals takes no memory. A value never changes, so a snapshot can keep it.
 type earlierRemovals struct {
-	// since is the snapshot that the first interval begins with, or 0 if there is no interval.
+	// since is the snapshot that the first interval begins with, or noSnapshot if there is no interval.
 	since uint32
 	// groups is indexed like removals.groups, and has the oldest interval first. It is nil without removals.
 	groups [][]removedKeys
@@ -51,15 +51,20 @@ const removedKeysBytes = 32
 // with adds a copy of the next interval. The result is empty if no merge reaches back to that interval, or if it
 // would exceed limit bytes.
 func (e earlierRemovals) with(r *removals, mergeFrom uint32, limit int) earlierRemovals {
-	if r.lost || mergeFrom == 0 || r.since < mergeFrom || e.bytes+r.bytes > limit {
+	mergeNeedsIt := mergeFrom != noSnapshot && r.since >= mergeFrom
+	fits := e.bytes+r.bytes <= limit
+	if r.lost || !mergeNeedsIt || !fits {
+		// The intervals must be consecutive, so the older ones are useless without this one.
 		return earlierRemovals{}
 	}
-	if e.since == 0 {
+	if e.since == noSnapshot {
 		e.since = r.since
 	}
 	if r.bytes == 0 {
 		return e
 	}
+	// Snapshots may be reading e.groups, so it is copied. So is each list, because the next interval may reuse the
+	// buffers of r.
 	groups := make([][]removedKeys, len(r.groups))
 	copy(groups, e.groups)
 	for g, list := range r.groups {

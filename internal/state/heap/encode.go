@@ -62,14 +62,14 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 		}
 	}
 	f.collectSorted(p)
-	return f.sections(0, w)
+	return f.sections(noSnapshot, w)
 }
 
 // collectSorted copies all entries of a table to the scratch buffer, in the order of their keys.
 func (f *Frozen) collectSorted(p *capture) {
 	f.scratch.entries = f.scratch.entries[:0]
 	if p.array != nil {
-		f.collect(p, 0)
+		f.collect(p, noSnapshot)
 		f.order(p)
 	}
 }
@@ -86,6 +86,7 @@ func (f *Frozen) begin(g int) (*capture, error) {
 		return nil, nil
 	}
 	p := &f.captures[g-f.core.groups.First]
+	// Once a page is read, the stage changes it without saving anything, so it cannot be read again.
 	if p.read.Load() != 0 {
 		return nil, errors.New("the key group has already been encoded")
 	}
@@ -95,11 +96,11 @@ func (f *Frozen) begin(g int) (*capture, error) {
 	return p, nil
 }
 
-// sections writes the values of the collected entries. If since is not 0, it writes large maps as
+// sections writes the values of the collected entries. Unless since is noSnapshot, it writes large maps as
 // patches against that snapshot where it can.
 func (f *Frozen) sections(since uint32, w GroupWriter) error {
 	for i, field := range f.core.declared {
-		patched := since != 0 && f.largeMaps && field.Patcher != nil
+		patched := since != noSnapshot && f.largeMaps && field.Patcher != nil
 		err := f.section(field, f.core.states[i], patched, since, w)
 		if err == nil && patched {
 			err = f.patches(field, f.core.states[i], since, w)
@@ -123,17 +124,18 @@ func newScratch() *scratch {
 
 // collect copies the entries of a table to the scratch buffer, page by page. Entries that wrapped
 // around the end of the table are at its start but have the highest hashes, so they are appended
-// last. If since is not 0, only the entries that have changed since that snapshot are copied.
+// last. Unless since is noSnapshot, only the entries that have changed since that snapshot are copied.
 func (f *Frozen) collect(p *capture, since uint32) {
 	s, a := f.scratch, p.array
 	s.entries = s.entries[:0]
 	s.wrapped = s.wrapped[:0]
 	s.indexed = 0
 	if p.used == 0 {
+		// Nothing needs to be read, so the stage need not save anything either.
 		p.read.Store(uint32(len(a.pages)))
 		return
 	}
-	if since == 0 {
+	if since == noSnapshot {
 		s.entries = slices.Grow(s.entries, int(p.used)*int(f.core.size/8))
 	}
 	for page := range uint32(len(a.pages)) {
@@ -142,6 +144,7 @@ func (f *Frozen) collect(p *capture, since uint32) {
 			continue
 		}
 		a.lock(page)
+		// The stage may be writing to the taken positions right now, so not even their bits are read.
 		saved := p.savedOf(page)
 		f.collectPage(p, page, f.core.usedAmong(a, page, a.allPositions()&^saved.taken), saved.copied, since)
 		p.read.Store(page + 1)
@@ -176,10 +179,11 @@ func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, si
 		if copied&left&-left != 0 {
 			e = saved.entry(s.index[pos]-1, c.size)
 		}
-		if since != 0 && !c.entryChangedSince(e, since) {
+		if since != noSnapshot && !c.entryChangedSince(e, since) {
 			continue
 		}
 		from := unsafe.Slice((*uint64)(unsafe.Pointer(e)), words)
+		// Left at the start, such an entry would make the insertion sort move all others.
 		if p.hasWrapped(e, pos) {
 			s.wrapped = append(s.wrapped, from...)
 			continue
@@ -252,8 +256,10 @@ func (f *Frozen) compare(a, b entry.Ptr) int {
 // section writes the values of one field. If patched is true, it omits the values whose changes
 // since a snapshot can be written as patches.
 func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
+	// The loop below is the fast path, which builds the section in one buffer. It cannot merge state by time, and it
+	// starts again in buildSection as soon as the section or a value turns out to be large.
 	if f.partByTime(field).Keys != nil {
-		return f.buildSection(field, st, false, 0, f.core.BufferBytes(), w)
+		return f.buildSection(field, st, false, noSnapshot, f.core.BufferBytes(), w)
 	}
 	s := f.scratch
 	words := int(f.core.size / 8)
@@ -266,14 +272,19 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 			f.prefetch(touched, i)
 		}
 		e := entry.Ptr(unsafe.Pointer(&s.entries[i]))
-		if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
+		if !field.Has(e) {
 			continue
 		}
-		if len(data) > limit || field.Collection != nil && field.Exceeds(e, f.view, min(snapshot.LargeValue, limit)) {
+		if patched && field.CanPatch(e, f.view, since) {
+			continue // patches writes it
+		}
+		isLargeCollection := field.Collection != nil && field.Exceeds(e, f.view, min(snapshot.LargeValue, limit))
+		if len(data) > limit || isLargeCollection {
 			s.data = data
 			return f.buildSection(field, st, patched, since, 0, w)
 		}
 		if field.Stored != nil {
+			// The arena holds the value in its encoding.
 			value := field.Stored(e, f.view)
 			if len(value) > snapshot.LargeValue {
 				s.data = data
@@ -284,6 +295,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 			continue
 		}
 		if field.Prune == nil {
+			// Nothing can have expired, so the value is encoded straight into the section, after a gap for its length.
 			count++
 			data = f.appendKey(data, e)
 			before := len(data)
@@ -297,6 +309,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 			}
 			continue
 		}
+		// A value with a TTL goes through a buffer, because its key is omitted if all of it has expired.
 		value, err := f.value(field, e)
 		if err != nil {
 			return err
@@ -333,7 +346,8 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 				break
 			}
 			switch e := left.Pop(); {
-			case !field.Has(e) || patched && field.CanPatch(e, f.view, since):
+			case !field.Has(e):
+			case patched && field.CanPatch(e, f.view, since): // patches writes it
 			case order == 0:
 				return e, nil
 			default:
@@ -414,8 +428,9 @@ func (f *Frozen) prefetch(fields []*entry.Field, from int) {
 // is valid until the next call.
 func (f *Frozen) value(field *entry.Field, e entry.Ptr) (value []byte, err error) {
 	if field.Stored != nil {
-		if value = field.Stored(e, f.view); len(value) > snapshot.LargeValue {
-			return value, nil
+		value = field.Stored(e, f.view)
+		if len(value) > snapshot.LargeValue {
+			return value, nil // A copy would double the memory that the value takes.
 		}
 	}
 	s := f.scratch

@@ -48,7 +48,8 @@ func metaBytes(o Options) uintptr {
 	if n := len(o.Fields); n > 0 {
 		padding = -o.Fields[n-1].Size % 8
 	}
-	if o.Tier != nil || o.Incremental && padding < seqSize {
+	lacksRoomForSeq := o.Incremental && padding < seqSize
+	if o.Tier != nil || lacksRoomForSeq {
 		return metaSize
 	}
 	return 0
@@ -97,6 +98,8 @@ func (c *core) markUsed(p entry.Ptr) {
 func (c *core) markChanged(p entry.Ptr) {
 	seq := c.seqOf(p)
 	if *seq&^inTierBit == c.seq {
+		// The entry is already marked for this interval. A new entry thus stays without inTierBit until the next
+		// snapshot, which recordRemoval relies on.
 		return
 	}
 	if c.cache.lastFlush != nil { // snapshots flush to the tier
@@ -105,6 +108,8 @@ func (c *core) markChanged(p entry.Ptr) {
 			at := c.locationOf(p)
 			c.tables[at.group].array.markDirty(at.pos)
 		}
+		// The heat rises if the entry changed, or was hot, in the previous interval too. Otherwise it starts again at
+		// 0.
 		heat := uint32(0)
 		if c.cache.alwaysFlush && m.changedSince(c.seq-1) {
 			heat = min(m.heat()+1, maxHeat)

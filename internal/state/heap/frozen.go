@@ -71,18 +71,22 @@ func (c *core) Freeze() *Frozen {
 	if c.cache.spill != nil {
 		c.finishSpills()
 	}
+	// The snapshot omits what has expired at the barrier, however late it is encoded.
 	c.readTime()
+	// From here on, changes are marked with the number of this snapshot, and so belong to the next delta.
 	c.seq++
 	c.holders.Add(1)
 	f := &Frozen{core: c, seq: c.seq, now: c.cur.Now, view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
 	f.largeMaps = c.cur.LargeMaps
 	if c.delta.on {
 		f.removed, f.floor = c.endInterval()
-		f.earlier, f.touched = c.delta.earlier, c.delta.touched
+		f.earlier = c.delta.earlier
+		f.touched = c.delta.touched
 		f.bytes = int64(c.Len())*int64(c.size) + int64(c.arena.Live())
 	}
 	for i := range c.tables {
 		if t := &c.tables[i]; t.array != nil {
+			// The reference keeps the array alive if the table is resized.
 			t.array.refs++
 			p := &f.captures[i]
 			p.array = t.array
@@ -91,6 +95,7 @@ func (c *core) Freeze() *Frozen {
 		}
 	}
 	if c.cache.tier != nil {
+		// If some state is only in the tier, the snapshot writes its dirty entries there and is read from the tier.
 		f.flush = c.startFlush()
 	}
 	c.pending = append(c.pending, f)
@@ -113,6 +118,7 @@ func (f *Frozen) Release() {
 	c := f.core
 	if s := f.flush; s != nil {
 		if !s.begun {
+			// The stage and later flushes must not wait for a flush that will never run.
 			s.skip()
 		}
 		if s.snap != nil {
@@ -130,6 +136,8 @@ func (f *Frozen) Release() {
 		scratches.Put(f.scratch)
 		f.scratch = nil
 	}
+	// While the store is open, only the stage may free the snapshot's arrays and blocks. The flag lets it do so in
+	// reclaim, so it is set after their last use.
 	f.released.Store(true)
 	c.unref()
 }
@@ -140,6 +148,7 @@ func (c *core) unref() {
 	if c.holders.Add(-1) > 0 {
 		return
 	}
+	// The store is closed and every snapshot is released, so this goroutine is the only one left, whichever it is.
 	for _, f := range c.pending {
 		c.thaw(f)
 	}
@@ -165,6 +174,7 @@ func (c *core) unref() {
 // the others have read.
 func (c *core) reclaim() {
 	c.pending = slices.DeleteFunc(c.pending, func(f *Frozen) bool {
+		// A flushed snapshot reads only the tier from now on, so it frees its memory before it is released.
 		flushed := f.isFlushed()
 		if !flushed && !f.released.Load() {
 			c.freeFinished(f)
@@ -176,11 +186,13 @@ func (c *core) reclaim() {
 		c.thaw(f)
 		return true
 	})
+	// The memory of the copies returns to the pool between snapshots. A closed arena can be used again.
 	if len(c.pending) == 0 && c.copies != nil {
 		c.copies.Close()
 	}
 }
 
+// thaw frees what only the snapshot f has kept: its saved entries, old arrays and old arena blocks.
 func (c *core) thaw(f *Frozen) {
 	c.arena.Thaw(f.view)
 	for i := range f.captures {

@@ -59,8 +59,10 @@ func (f *Frozen) AddByTime(s FrozenByTime) {
 	if f.flush != nil {
 		panic("heap: a snapshot that is written from the tier would omit its state by time")
 	}
-	f.byTime, f.removed = s, nil
+	f.byTime = s
+	f.removed = nil // CanEncodeDelta is now false.
 	if f.core.delta.on {
+		// The interval that begins at this snapshot counts as lost, so the next snapshot cannot be a delta against it.
 		f.core.discardRemovals()
 	}
 }

@@ -8,6 +8,19 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
+// Snapshots are copy-on-write, by these rules:
+//
+//   - Freeze captures the array of each table, and copies nothing. The encoder reads those arrays page by page, on its
+//     own goroutine, while the stage goes on changing them.
+//   - The stage calls preserve before any write to a position, also to a free one. For each pending snapshot that has
+//     not read the page yet, the first such call takes the position: it saves the entry, if there is one.
+//   - The encoder holds a page's lock while it reads the page, and the stage takes a position under that lock. So the
+//     encoder reads either the unchanged position or the saved entry. The write itself needs no lock.
+//   - A resize saves nothing. The snapshot keeps the old array, which no longer changes.
+//   - A saved entry shares its arena blocks with the live entry. The arena protects them: it defers their reuse, and a
+//     writer copies a block unless memory.Arena.Writable allows the change.
+//   - Only the stage frees saved entries and old arrays (reclaim), unless the store has been closed (unref).
+
 // savedEntries holds the entries of a capture that the stage has changed before the encoder reached
 // them, as they were at the barrier. The copies are numbered in the order in which they were made.
 type savedEntries struct {
@@ -79,6 +92,7 @@ func (c *core) preserveBatch() {
 	}
 	for _, f := range c.pending {
 		if f.finished == len(f.captures) {
+			// The encoder has read all tables, although the snapshot is not released yet.
 			continue
 		}
 		for i, e := range c.ptrs {
@@ -93,9 +107,12 @@ func (c *core) preserveBatch() {
 
 // needs reports whether the encoder may still read a position of an array.
 func (p *capture) needs(a *array, pos uint32) bool {
+	// The snapshot does not read an array that the table got after the barrier, nor a page that it has finished.
 	if p.array != a || pos>>pageShift < p.read.Load() {
 		return false
 	}
+	// Only the first write finds the position as it was at the barrier. The stage is the only writer of taken, so it
+	// reads without the lock.
 	s := p.saved.Load()
 	return s == nil || s.pages[pos>>pageShift].taken>>(pos%pagePositions)&1 == 0
 }
@@ -107,26 +124,35 @@ func (p *capture) needs(a *array, pos uint32) bool {
 func (c *core) save(f *Frozen, p *capture, pos uint32) {
 	a, s := p.array, p.saved.Load()
 	if s == nil {
-		s = &savedEntries{pages: make([]savedPage, len(a.pages)), buffers: make([]unsafe.Pointer, (p.used+bufferEntries-1)/bufferEntries)}
+		s = &savedEntries{
+			pages:   make([]savedPage, len(a.pages)),
+			buffers: make([]unsafe.Pointer, (p.used+bufferEntries-1)/bufferEntries),
+		}
 		p.saved.Store(s)
 	}
 	page, bit := pos>>pageShift, uint64(1)<<(pos%pagePositions)
 	next := savedPage{s.pages[page].taken | bit, s.pages[page].copied}
 	e := unsafe.Add(a.base, uintptr(pos)*c.size)
-	if *entry.Bits(entry.Ptr(e))&entry.Used != 0 && (f.flush == nil || c.changed(c.metaOf(entry.Ptr(e)))) {
+	// A position that is taken without a copy counts as free for the encoder.
+	isUsed := *entry.Bits(entry.Ptr(e))&entry.Used != 0
+	isInTier := isUsed && f.flush != nil && !c.changed(c.metaOf(entry.Ptr(e)))
+	if isUsed && !isInTier {
 		if s.n%bufferEntries == 0 {
 			if c.copies == nil {
 				c.copies = memory.NewArena(c.pool)
 				c.copies.OnFailure(c.arena.Fail)
 			}
 			h := c.copies.Alloc(bufferEntries * (positionBytes + int(c.size)))
-			s.buffers[len(s.blocks)], s.blocks = c.copies.At(h), append(s.blocks, h)
+			s.buffers[len(s.blocks)] = c.copies.At(h)
+			s.blocks = append(s.blocks, h)
 		}
 		*s.position(s.n) = pos
 		copyEntry(s.entry(s.n, c.size), entry.Ptr(e), c.size)
 		s.n++
 		next.copied |= bit
 	}
+	// The lock publishes the finished copy. It also waits for an encoder that is reading the page now, before the
+	// caller writes. If the encoder has passed the page since needs, the copy is merely unused.
 	a.lock(page)
 	s.pages[page] = next
 	a.unlock(page)
@@ -164,6 +190,7 @@ func (p *capture) savedOf(page uint32) savedPage {
 // the positions of the copies in order, and only up to the last that it needs: the stage may be adding more.
 func (f *Frozen) findSaved(p *capture, page uint32, copied uint64) *savedEntries {
 	s, saved := f.scratch, p.saved.Load()
+	// At the first copy of a table, the index still has the numbers of the previous table.
 	if s.indexed == 0 {
 		s.index = resize(s.index, int(p.array.size))
 		clear(s.index)

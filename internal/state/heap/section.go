@@ -49,6 +49,7 @@ type measuredValue struct{ call, count, size int }
 func (b *sectionBuilder) add(key, value []byte) error {
 	b.count++
 	if len(value) > snapshot.LargeValue && b.state.Format.Size <= 0 {
+		// A large value bypasses the buffer, so that it is not copied.
 		b.data = binary.AppendUvarint(snapshot.AppendItem(b.data, b.keyBytes, key), uint64(len(value)))
 		return cmp.Or(b.drain(), b.write(value))
 	}
@@ -61,7 +62,9 @@ func (b *sectionBuilder) add(key, value []byte) error {
 
 func (b *sectionBuilder) drain() error {
 	err := b.write(b.data)
-	b.data, b.limit = b.data[:0], snapshot.PieceBytes
+	b.data = b.data[:0]
+	// The section now takes two passes anyway, so a large buffer would gain nothing.
+	b.limit = snapshot.PieceBytes
 	return err
 }
 
@@ -76,7 +79,9 @@ func (b *sectionBuilder) write(p []byte) error {
 // addPieces adds an entry whose value is a collection, unless the collection is empty.
 func (b *sectionBuilder) addPieces(key []byte, all Pieces) error {
 	b.calls++
-	if b.out != nil && len(b.large) > 0 && b.large[0].call == b.calls {
+	// The second pass streams a collection that the first pass has found to be large, and whose size is thus known.
+	isSecondPass := b.out != nil
+	if isSecondPass && len(b.large) > 0 && b.large[0].call == b.calls {
 		m := b.large[0]
 		b.large = b.large[1:]
 		return cmp.Or(b.beginLarge(key, m), all(func(piece []byte) error {
@@ -88,7 +93,8 @@ func (b *sectionBuilder) addPieces(key []byte, all Pieces) error {
 	b.elements = b.elements[:0]
 	err := all(func(piece []byte) error {
 		count, elements := snapshot.OpenPiece(piece)
-		m.count, m.size = m.count+count, m.size+len(elements)
+		m.count += count
+		m.size += len(elements)
 		if m.size <= b.largeValue {
 			b.elements = append(b.elements, elements...)
 		}
@@ -101,7 +107,8 @@ func (b *sectionBuilder) addPieces(key []byte, all Pieces) error {
 		b.value = append(binary.AppendUvarint(b.value[:0], uint64(m.count)), b.elements...)
 		return b.add(key, b.value)
 	}
-	b.large, b.size = append(b.large, m), b.size+m.size
+	b.large = append(b.large, m)
+	b.size += m.size
 	return b.beginLarge(key, m)
 }
 
@@ -119,11 +126,14 @@ func (b *sectionBuilder) finish(w GroupWriter, again func() error) error {
 		return nil
 	}
 	if b.size == 0 {
+		// The first pass has dropped nothing, so data is the whole section.
 		return w.Section(b.state, b.count, b.data)
 	}
 	count, size := b.count, b.size+len(b.data)
 	write := func(out io.Writer) error {
-		b.data, b.calls, b.out = b.data[:0], 0, out
+		b.data = b.data[:0]
+		b.calls = 0
+		b.out = out
 		err := again()
 		return cmp.Or(b.drain(), err) // An error of out is not one of the state.
 	}
