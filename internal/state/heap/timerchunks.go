@@ -8,7 +8,7 @@ import (
 )
 
 // chunks allocates and recycles the chunks that slots consist of. A chunk holds chunkRefs
-// references, and links gives its successor. Chunk 0 means none.
+// references, and links gives its successor. Chunks are numbered from 1.
 type chunks struct {
 	// fail is memory.Arena.Fail.
 	fail  func(error)
@@ -20,6 +20,8 @@ type chunks struct {
 }
 
 const (
+	// noChunk ends a list of chunks. It is 0, so the zero value of a slot is empty.
+	noChunk    = 0
 	chunkRefs  = 64
 	refBytes   = int(unsafe.Sizeof(ref{}))
 	chunkBytes = chunkRefs * refBytes
@@ -31,11 +33,12 @@ const (
 
 // take returns an empty chunk that links to next.
 func (c *chunks) take(next uint32) uint32 {
-	if c.free == 0 {
+	if c.free == noChunk {
 		c.extend()
 	}
 	k := c.free
-	c.free, c.links[k] = c.links[k], next
+	c.free = c.links[k]
+	c.links[k] = next
 	c.prefetch(c.free)
 	return k
 }
@@ -43,13 +46,14 @@ func (c *chunks) take(next uint32) uint32 {
 // release frees a chunk and returns its successor.
 func (c *chunks) release(k uint32) uint32 {
 	next := c.links[k]
-	c.links[k], c.free = c.free, k
+	c.links[k] = c.free
+	c.free = k
 	return next
 }
 
-// prefetch starts to load a chunk, unless k is 0.
+// prefetch starts to load a chunk, unless k is noChunk.
 func (c *chunks) prefetch(k uint32) {
-	if k != 0 {
+	if k != noChunk {
 		memory.Prefetch([]uintptr{uintptr(c.bases[k])}, uintptr(chunkBytes))
 	}
 }
@@ -60,8 +64,11 @@ func (c *chunks) ref(k, i uint32) *ref {
 
 func (c *chunks) extend() {
 	if len(c.bases) == 0 {
-		c.bases, c.links = append(c.bases, nil), append(c.links, 0)
+		// The first index is that of noChunk, which has no memory.
+		c.bases = append(c.bases, nil)
+		c.links = append(c.links, noChunk)
 	}
+	// Slabs double up to 1 MiB, so a few timers take little memory, and many take few allocations.
 	n := slabChunks << min(len(c.slabs), 8)
 	slab, err := c.pool.Alloc(n * chunkBytes)
 	if err != nil {
@@ -81,7 +88,7 @@ func (c *chunks) extend() {
 func (c *chunks) shrink(heads []*uint32) bool {
 	used := 0
 	for _, head := range heads {
-		for k := *head; k != 0; k = c.links[k] {
+		for k := *head; k != noChunk; k = c.links[k] {
 			used++
 		}
 	}
@@ -92,9 +99,10 @@ func (c *chunks) shrink(heads []*uint32) bool {
 	if slabs == len(c.slabs) {
 		return false
 	}
+	// After this, take returns only chunks that stay. There are enough of them, so it allocates nothing.
 	c.forgetFreeFrom(uint32(end))
 	for _, link := range heads {
-		for ; *link != 0; link = &c.links[*link] {
+		for ; *link != noChunk; link = &c.links[*link] {
 			if from := *link; int(from) >= end {
 				*link = c.take(c.links[from])
 				*(*[chunkRefs]ref)(c.bases[*link]) = *(*[chunkRefs]ref)(c.bases[from])
@@ -112,7 +120,7 @@ func (c *chunks) shrink(heads []*uint32) bool {
 
 // forgetFreeFrom removes the chunks from end on from the free list.
 func (c *chunks) forgetFreeFrom(end uint32) {
-	for link := &c.free; *link != 0; {
+	for link := &c.free; *link != noChunk; {
 		if *link >= end {
 			*link = c.links[*link]
 		} else {

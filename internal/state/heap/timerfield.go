@@ -84,7 +84,9 @@ func (t *timers) tree(a *memory.Arena) sequence.Tree {
 func (t *timers) useTree(a *memory.Arena) bool {
 	if n := t.end - t.first; !t.inTree && n > sequence.MaxShift {
 		t.tree(a).FromArray(unsafe.Pointer(&t.more(a)[0]), int(n))
-		t.first, t.end, t.inTree = 0, n, true
+		t.first = 0
+		t.end = n
+		t.inTree = true
 	}
 	return t.inTree
 }
@@ -93,6 +95,7 @@ func (t *timers) useTree(a *memory.Arena) bool {
 func (t *timers) removeFromTree(i int, a *memory.Arena) {
 	t.tree(a).Remove(i, i+1)
 	t.end--
+	// Few is far below MaxShift, so a key does not alternate between a tree and an array.
 	if t.end == sequence.Few {
 		t.tree(a).ToArray(sequence.Few)
 		t.inTree = false
@@ -123,7 +126,7 @@ func words(b []byte) []int64 {
 // add adds a timer, if it is not there yet.
 func (t *timers) add(at int64, a *memory.Arena) {
 	switch {
-	case at == t.next:
+	case at == t.next: // A key has at most one timer for each time.
 	case at < t.next:
 		t.insert(0, t.next, a)
 		t.next = at
@@ -137,12 +140,17 @@ func (t *timers) add(at int64, a *memory.Arena) {
 // insert inserts at into the further timers at index i.
 func (t *timers) insert(i int, at int64, a *memory.Arena) {
 	n := int(t.end - t.first)
-	if t.inTree || i < n && t.useTree(a) {
+	// Timers that are set in time order shift nothing, so they stay in an array however many they are.
+	if i < n {
+		t.useTree(a)
+	}
+	if t.inTree {
 		*(*int64)(t.tree(a).Insert(i)) = at
 		t.end++
 		return
 	}
-	if i == n && t.list != 0 && (int(t.end)+1)*8 <= a.Cap(t.list) {
+	appendsInPlace := i == n && t.list != 0 && (int(t.end)+1)*8 <= a.Cap(t.list)
+	if appendsInPlace {
 		// This appends after all data that a snapshot may read: see remove.
 		t.end++
 		t.more(a)[n] = at
@@ -160,9 +168,11 @@ func (t *timers) insert(i int, at int64, a *memory.Arena) {
 // be shifted for each new timer.
 func (t *timers) makeWritable(n int, a *memory.Arena) {
 	old := t.more(a)
-	if t.list != 0 && n <= sequence.MaxShift && a.Writable(t.list) && n*8 <= a.Cap(t.list) {
+	hasShortList := t.list != 0 && n <= sequence.MaxShift
+	if hasShortList && a.Writable(t.list) && n*8 <= a.Cap(t.list) {
 		copy(words(a.Bytes(t.list, len(old)*8)), old)
-		t.first, t.end = 0, uint32(len(old))
+		t.first = 0
+		t.end = uint32(len(old))
 		return
 	}
 	room := n
@@ -172,7 +182,9 @@ func (t *timers) makeWritable(n int, a *memory.Arena) {
 	h := a.Alloc(room * 8)
 	copy(words(a.Bytes(h, len(old)*8)), old)
 	a.Free(t.list)
-	t.list, t.first, t.end = h, 0, uint32(len(old))
+	t.list = h
+	t.first = 0
+	t.end = uint32(len(old))
 }
 
 // pop drops the earliest timer and reports whether there is another.
@@ -186,6 +198,7 @@ func (t *timers) pop(a *memory.Arena) bool {
 		t.removeFromTree(0, a)
 		return true
 	}
+	// Only the entry changes, so firing a timer copies no block that a snapshot reads.
 	t.next = t.more(a)[0]
 	t.first++
 	if t.first == t.end {
@@ -227,7 +240,10 @@ func (t *timers) release(a *memory.Arena) {
 		t.tree(a).Free()
 	}
 	a.Free(t.list)
-	t.list, t.first, t.end, t.inTree = 0, 0, 0, false
+	t.list = 0
+	t.first = 0
+	t.end = 0
+	t.inTree = false
 }
 
 // AppendTimers appends the snapshot encoding of timers, which must be ascending and at least one.
@@ -266,7 +282,9 @@ var errTimers = errors.New("malformed timers")
 
 func (t *timers) load(src []byte, a *memory.Arena) error {
 	n, k := binary.Uvarint(src)
-	if k <= 0 || n == 0 || n > uint64(len(src)) || uint64(len(src)-k) != 8*n {
+	// The upper bound keeps 8*n from overflowing.
+	isValidCount := k > 0 && n > 0 && n <= uint64(len(src))
+	if !isValidCount || uint64(len(src)-k) != 8*n {
 		return fmt.Errorf("%w: their length of %d bytes does not match their count", errTimers, len(src))
 	}
 	src = src[k:]
@@ -280,7 +298,8 @@ func (t *timers) load(src []byte, a *memory.Arena) error {
 	if n == 1 {
 		return nil
 	}
-	t.list, t.end = a.Alloc(int(n-1)*8), uint32(n-1)
+	t.list = a.Alloc(int(n-1) * 8)
+	t.end = uint32(n - 1)
 	for i, l := 0, t.more(a); i < len(l); i++ {
 		l[i] = at(uint64(i) + 1)
 	}

@@ -29,15 +29,19 @@ type purgeState struct {
 func (c *core) purgeStale(n int) {
 	for i := range c.domains {
 		d := &c.domains[i]
-		for left := n; left > 0 && d.wheel.size > 2*d.live+staleRefs; {
+		for left := n; left > 0 && d.isMostlyStale(); {
 			k := c.purgeChunk(d)
 			if k == 0 {
+				// The remaining references are overdue or at the lowest level, where the purge does not look.
 				break
 			}
 			left -= k
 		}
 	}
 }
+
+// isMostlyStale reports whether the stale references outnumber the live ones by more than staleRefs.
+func (d *domain) isMostlyStale() bool { return d.wheel.size > 2*d.live+staleRefs }
 
 // purgeChunk checks one chunk of references and returns their number.
 func (c *core) purgeChunk(d *domain) int {
@@ -46,6 +50,7 @@ func (c *core) purgeChunk(d *domain) int {
 	if len(refs) == 0 {
 		return 0
 	}
+	// Loading all homes first lets the cache misses of the lookups overlap.
 	var sum uint64
 	for _, r := range refs {
 		p := c.at(&c.tables[r.where&^displacedRef], c.start(r))
@@ -53,7 +58,11 @@ func (c *core) purgeChunk(d *domain) int {
 	}
 	c.sink = sum
 	for _, r := range refs {
-		if c.lookup(d, r, c.start(r)) != nil || c.cache.tier != nil && !c.isAbsent(d, r) {
+		hasEntry := c.lookup(d, r, c.start(r)) != nil
+		// The reference of an evicted key is live too: nothing else would load the key when its timer is due.
+		hasRow := !hasEntry && c.cache.tier != nil && !c.isAbsent(d, r)
+		if hasEntry || hasRow {
+			// Back in its slot, the reference would be the next one to be checked again.
 			d.wheel.push(&d.wheel.purge.kept, r)
 		} else {
 			d.wheel.size--
@@ -74,7 +83,8 @@ func (w *wheel) purgeNext(buf []ref) []ref {
 	for i := range refs {
 		refs[i] = *w.chunks.ref(s.head, uint32(i))
 	}
-	s.head, s.n = w.chunks.release(s.head), chunkRefs
+	s.head = w.chunks.release(s.head)
+	s.n = chunkRefs
 	return refs
 }
 
@@ -84,10 +94,12 @@ func (w *wheel) purgeNextSlot() bool {
 	v.level = max(v.level, 1)
 	for range levels {
 		if m := w.occupied[v.level] >> v.digit << v.digit; m != 0 {
-			v.digit, v.active = bits.TrailingZeros64(m), true
+			v.digit = bits.TrailingZeros64(m)
+			v.active = true
 			return true
 		}
-		v.level, v.digit = v.level%(levels-1)+1, 0
+		v.level = v.level%(levels-1) + 1 // Level 1 follows the highest level.
+		v.digit = 0
 	}
 	return false
 }
@@ -95,9 +107,10 @@ func (w *wheel) purgeNextSlot() bool {
 // purgeDone puts the kept references back once the whole slot has been checked.
 func (w *wheel) purgeDone() {
 	v := &w.purge
-	if s := &w.slots[v.level][v.digit]; s.head == 0 {
-		*s, v.kept = v.kept, slot{}
-		if s.head == 0 {
+	if s := &w.slots[v.level][v.digit]; s.head == noChunk {
+		*s = v.kept
+		v.kept = slot{}
+		if s.head == noChunk {
 			w.occupied[v.level] &^= 1 << v.digit
 		}
 		v.active = false

@@ -16,6 +16,10 @@ import (
 // reference, does not touch the wheel. A reference is stale if no entry records its time, because
 // an earlier reference replaced it or the entry was removed. A stale reference is dropped when it
 // becomes due, or earlier (timerpurge.go).
+//
+// A snapshot stores only the timers in the entries, and a restore rebuilds the wheel. So the wheel needs no
+// copy-on-write. A reference names no position, so it stays valid when a resize or a removal moves its entry, unless
+// the entry changes between its home and its secondary home (reindex).
 
 // dueBatch is how many references are resolved together.
 const dueBatch = 256
@@ -66,6 +70,7 @@ func (c registrar) Set(at entry.Domain, millis int64) {
 	} else {
 		t.add(millis, c.arena)
 	}
+	// During a callback, fire adds one reference at the end, however many timers the callback sets and deletes.
 	if !d.firing {
 		c.index(d, p)
 	}
@@ -74,6 +79,7 @@ func (c registrar) Set(at entry.Domain, millis int64) {
 // Delete implements entry.Timers.
 func (c registrar) Delete(at entry.Domain, millis int64) {
 	d, p := c.timersOf(at)
+	// The reference stays in the wheel. When it becomes due, fire finds that its timer is gone.
 	if d.field.Has(p) && !(*timers)(d.field.At(p)).remove(millis, c.arena) {
 		*entry.Bits(p) &^= d.field.Bit
 	}
@@ -97,10 +103,12 @@ func (c *core) index(d *domain, p entry.Ptr) {
 	if t.indexed != 0 && t.ref <= t.next {
 		return
 	}
+	// If the entry has a later reference, that one becomes stale, and the number of live references stays the same.
 	if t.indexed == 0 {
 		d.live++
 	}
-	t.ref, t.indexed = t.next, 1
+	t.ref = t.next
+	t.indexed = 1
 	d.wheel.add(c.refTo(t.ref, p))
 }
 
@@ -108,7 +116,8 @@ func (c *core) refTo(at int64, p entry.Ptr) ref {
 	h := *entry.Hash(p)
 	r := ref{at, h, uint32(keygroup.Group(h, c.max) - c.groups.First)}
 	if *entry.Bits(p)&entry.Displaced != 0 {
-		r.hash, r.where = c.secondary(p), r.where|displacedRef
+		r.hash = c.secondary(p)
+		r.where |= displacedRef
 	}
 	return r
 }
@@ -156,15 +165,18 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 		return 0, false, nil
 	}
 	c.readTime()
+	// An earlier call may have left due references, and their entries may have moved since.
 	c.resolve(d)
 	defer func() { c.endAdvance(fired) }()
 	c.cache.bound = c.arena.Live()
+	// A cache cannot evict the entries in use, so with a tier the call also ends once they have grown by a buffer.
 	for ; max > 0 && (c.cache.tier == nil || !c.HasGrown()); max-- {
 		r, p, ok := c.nextDue(d, to, max)
 		if !ok {
 			return fired, false, nil
 		}
 		if p == nil {
+			// The reference is stale. It still counts toward max, so that max bounds the time of the call.
 			continue
 		}
 		hit, err := c.fire(d, p, r.at, fn)
@@ -180,6 +192,8 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 
 func (c *core) endAdvance(fired int) {
 	c.cur.P = nil
+	// A removal moves other entries, to which domain.entries may point. So the entries that have become empty stay
+	// until the call ends.
 	c.removeEmpties()
 	// Evicting a displaced entry adds a timer reference. If that happened after every step of an
 	// advance, the advance might never end.
@@ -204,12 +218,17 @@ func (c *core) nextDue(d *domain, to int64, budget int) (r ref, p entry.Ptr, ok 
 		}
 		c.resolve(d)
 	}
+	// A record or a callback may have set a timer at a time that the wheel has passed. Its reference is overdue, and is
+	// merged with the references already taken, so that timers fire in time order.
 	late := d.wheel.overdue
-	if len(late) > 0 && late[0].at <= to && (d.next == len(d.due) || late[0].at <= d.due[d.next].at) {
-		r = d.wheel.popOverdue()
-		return r, c.seek(d, r), true
+	noneTaken := d.next == len(d.due)
+	if len(late) > 0 && late[0].at <= to {
+		if noneTaken || late[0].at <= d.due[d.next].at {
+			r = d.wheel.popOverdue()
+			return r, c.seek(d, r), true
+		}
 	}
-	if d.next == len(d.due) {
+	if noneTaken {
 		return ref{}, nil, false
 	}
 	i := d.next
@@ -221,6 +240,7 @@ func (c *core) nextDue(d *domain, to int64, budget int) (r ref, p entry.Ptr, ok 
 	if p != nil && !d.hasRef(p, r.at) {
 		p = c.lookup(d, r, c.start(r)) // the reference may belong to another key with this hash
 	}
+	// The key may be evicted. If its rows have been loaded already, the reference is stale.
 	if p == nil && c.cache.tier != nil && !d.loaded[i] {
 		p = c.seek(d, r)
 	}
@@ -239,6 +259,8 @@ func (c *core) isDue(d *domain, to int64) bool {
 // those of bind.
 func (c *core) resolve(d *domain) {
 	d.entries = resize(d.entries, len(d.due))
+	// If the callbacks will miss the CPU cache in the arena too, the lookups are spread among them, so that the misses
+	// overlap with their work.
 	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
 	d.resumed = d.next
 	if d.gradual {
@@ -295,9 +317,12 @@ func (c *core) lookup(d *domain, r ref, pos uint32) entry.Ptr {
 		if bits&entry.Used == 0 {
 			return nil
 		}
+		// A reference matches only an entry at the same kind of home. Keys with the same hash and time are
+		// interchangeable, because each of them has added such a reference.
 		if !displaced && *entry.Hash(p) == r.hash && bits&entry.Displaced == 0 && d.hasRef(p, r.at) {
 			return p
 		}
+		// The secondary hash is not stored. Computing it reads the whole key, so it is compared last.
 		if displaced && bits&entry.Displaced != 0 && d.hasRef(p, r.at) && c.secondary(p) == r.hash {
 			return p
 		}
@@ -321,16 +346,22 @@ func (c *core) fire(d *domain, p entry.Ptr, at int64, fn func(at int64) error) (
 		c.prepareWrite(p)
 	}
 	t := (*timers)(d.field.At(p))
+	// The reference is used up, whether or not a timer fires.
 	t.indexed = 0
 	d.live--
 	if !d.field.Has(p) {
+		// All timers of the key have been deleted.
 		return false, nil
 	}
-	if hit = t.next == at; hit {
+	// If the reference's timer has been deleted, the earliest timer is a later one, and only gets a new reference.
+	hit = t.next == at
+	if hit {
+		// The timer is removed before its callback, which may set the same time again.
 		if !t.pop(c.arena) {
 			*entry.Bits(p) &^= d.field.Bit
 		}
-		c.cur.P, d.firing = p, true
+		c.cur.P = p
+		d.firing = true
 		err = fn(at)
 		d.firing = false
 	}
@@ -350,8 +381,11 @@ func (c *core) NextProcessingTimer() (at int64, ok bool) { return c.Earliest(ent
 func (c *core) Earliest(in entry.Domain) (at int64, ok bool) {
 	d := &c.domains[in]
 	at, ok = d.wheel.earliest()
-	if d.next < len(d.due) && (!ok || d.due[d.next].at < at) {
-		return d.due[d.next].at, true
+	// An advance that has ended early leaves references that are no longer in the wheel.
+	if d.next < len(d.due) {
+		if taken := d.due[d.next].at; !ok || taken < at {
+			return taken, true
+		}
 	}
 	return at, ok
 }
@@ -369,6 +403,7 @@ func (c *core) DropProcessingTimers() int {
 		return 0
 	}
 	if c.cache.tier != nil {
+		// A scan of the tables would miss the timers of evicted keys.
 		return c.dropAll(d)
 	}
 	dropped := 0
@@ -395,8 +430,11 @@ func (c *core) DropProcessingTimers() int {
 			}
 		}
 	}
+	// Removals move entries, so they follow the scan.
 	c.removeEmpties()
 	d.wheel.clear()
-	d.due, d.next, d.live = d.due[:0], 0, 0
+	d.due = d.due[:0]
+	d.next = 0
+	d.live = 0
 	return dropped
 }

@@ -54,7 +54,8 @@ type slot struct {
 
 func (w *wheel) init(pool *memory.Pool, fail func(error)) {
 	w.slots = new([levels][slotsPerLevel]slot)
-	w.chunks.pool, w.chunks.fail = pool, fail
+	w.chunks.pool = pool
+	w.chunks.fail = fail
 }
 
 // bias maps int64 to uint64, preserving order.
@@ -66,6 +67,7 @@ func (w *wheel) add(r ref) {
 	w.size++
 	b := bias(r.at)
 	if b <= w.last {
+		// The slots are relative to last, and cannot hold an earlier time.
 		w.pushOverdue(r)
 		return
 	}
@@ -74,6 +76,7 @@ func (w *wheel) add(r ref) {
 
 func (w *wheel) place(r ref, b uint64) {
 	level := 0
+	// The time equals last only if spread has called: the reference is then due at the start of its old slot.
 	if x := b ^ w.last; x != 0 {
 		level = (bits.Len64(x) - 1) / digitBits
 	}
@@ -83,7 +86,7 @@ func (w *wheel) place(r ref, b uint64) {
 }
 
 func (w *wheel) push(s *slot, r ref) {
-	if s.head == 0 || s.n == chunkRefs {
+	if s.head == noChunk || s.n == chunkRefs {
 		s.head = w.chunks.take(s.head)
 		s.n = 0
 	}
@@ -98,6 +101,7 @@ func (w *wheel) take(to int64, out []ref) (n int) {
 	for n < len(out) {
 		level, digit, start, ok := w.first()
 		if !ok || start > stop {
+			// No slot begins at or before stop, so last can advance without any reference changing its slot.
 			w.last = max(w.last, stop)
 			break
 		}
@@ -105,14 +109,17 @@ func (w *wheel) take(to int64, out []ref) (n int) {
 		s := &w.slots[level][digit]
 		if level == 0 {
 			n += w.drain(s, out[n:])
-			if s.head == 0 {
+			if s.head == noChunk {
 				w.occupied[0] &^= 1 << digit
 			}
 			continue
 		}
+		// A slot of a higher level holds different times in no order. Now that last is its start, they belong to lower
+		// levels.
 		w.occupied[level] &^= 1 << digit
 		w.spread(s)
 		if w.isPurging(level, digit) {
+			// The purge holds a part of this slot's references aside.
 			w.spread(&w.purge.kept)
 			w.purge.active = false
 		}
@@ -148,7 +155,7 @@ func (w *wheel) upcoming(yield func(level int, s slot) bool) {
 // refsOf returns the references of a slot, in the order of drain.
 func (w *wheel) refsOf(s slot) iter.Seq[ref] {
 	return func(yield func(ref) bool) {
-		for k, n := s.head, s.n; k != 0; k, n = w.chunks.links[k], chunkRefs {
+		for k, n := s.head, s.n; k != noChunk; k, n = w.chunks.links[k], chunkRefs {
 			for i := range n {
 				if !yield(*w.chunks.ref(k, n-1-i)) {
 					return
@@ -160,13 +167,13 @@ func (w *wheel) refsOf(s slot) iter.Seq[ref] {
 
 // drain moves references from the slot to out.
 func (w *wheel) drain(s *slot, out []ref) (n int) {
-	for n < len(out) && s.head != 0 {
+	for n < len(out) && s.head != noChunk {
 		s.n--
 		out[n] = *w.chunks.ref(s.head, s.n)
 		n++
 		if s.n == 0 {
 			s.head = w.chunks.release(s.head)
-			if s.head != 0 {
+			if s.head != noChunk {
 				s.n = chunkRefs
 			}
 		}
@@ -178,13 +185,14 @@ func (w *wheel) drain(s *slot, out []ref) (n int) {
 func (w *wheel) spread(s *slot) {
 	all := *s
 	*s = slot{}
-	for all.head != 0 {
+	for all.head != noChunk {
 		w.chunks.prefetch(w.chunks.links[all.head])
 		for i := range all.n {
 			r := *w.chunks.ref(all.head, i)
 			w.place(r, bias(r.at))
 		}
-		all.head, all.n = w.chunks.release(all.head), chunkRefs
+		all.head = w.chunks.release(all.head)
+		all.n = chunkRefs
 	}
 }
 
@@ -244,11 +252,12 @@ func (w *wheel) clear() {
 	}
 	w.empty(&w.purge.kept)
 	w.purge.active = false
-	w.overdue, w.size = w.overdue[:0], 0
+	w.overdue = w.overdue[:0]
+	w.size = 0
 }
 
 func (w *wheel) empty(s *slot) {
-	for s.head != 0 {
+	for s.head != noChunk {
 		s.head = w.chunks.release(s.head)
 	}
 	*s = slot{}
@@ -256,10 +265,13 @@ func (w *wheel) empty(s *slot) {
 
 // shrink frees memory if the number of references has fallen, and reports whether it has freed any chunk.
 func (w *wheel) shrink() bool {
-	if len(w.chunks.slabs) <= keptSlabs && cap(w.overdue) <= keptRefs || !w.tide.HasFallen(uint64(w.size)) {
+	isSmall := len(w.chunks.slabs) <= keptSlabs && cap(w.overdue) <= keptRefs
+	// The size includes stale references, so deleted timers return their memory only once they are purged or due.
+	if isSmall || !w.tide.HasFallen(uint64(w.size)) {
 		return false
 	}
 	w.tide.Shrunk()
+	// The copy drops the capacity of the peak.
 	w.overdue = append([]ref(nil), w.overdue...)
 	heads := []*uint32{&w.purge.kept.head}
 	for level := range w.slots {
