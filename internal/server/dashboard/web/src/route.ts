@@ -17,6 +17,8 @@ export function useRoute(): Route {
   useEffect(() => {
     const update = () => setRoute(current());
     addEventListener("hashchange", update);
+    // An effect runs only after the first paint, and the fragment may have changed since the first render.
+    update();
     return () => removeEventListener("hashchange", update);
   }, []);
   return route;

@@ -185,6 +185,15 @@ describe("the dashboard", { concurrency: 5 }, () => {
   });
 
   const setAside = (id: string) => ({ args: [`-Dbad-records.${id}.dir=bad`, `-Dbad-records.${id}.max-per-hour=-1`] });
+  scenario("follows a link that is opened before the first paint", "healthy", {}, async (d) => {
+    await d.page.addInitScript(() => {
+      const follow = () => document.querySelector("nav") && location.assign("#view=attempts");
+      new MutationObserver(follow).observe(document, { childList: true, subtree: true });
+    });
+    await d.page.reload();
+    await d.shows('nav a[aria-current="page"]', "Attempts");
+  });
+
   scenario("shows the balance of a call and of an operator", "tables", setAside("visits-references"), async (d) => {
     await d.page.evaluate(() => location.assign("#call=visits"));
     await d.shows(".balance tr", /^set aside after an error lost.*with its error\.[1-9][\d,]*$/);
