@@ -102,12 +102,12 @@ func (k *Keyed) Place(rows *stage.Rows) error {
 // leaveTier lets a store that uses the disk return to memory, before a batch of records begins.
 func (k *Keyed) leaveTier(records int) {
 	c := k.Context
-	if c.Tier == nil || !k.main.IsSurveyDue(records) {
+	if c.Tier == nil || !k.main.Cache().IsSurveyDue(records) {
 		return
 	}
 	done := k.beginDiskWork()
 	defer done()
-	if k.main.LeaveTier() {
+	if k.main.Cache().LeaveTier() {
 		k.placement.onDisk = k.placement.op != nil
 		c.Logger.Info("the state fits in state.backend.lsm.memory again, and has left the local disk", "keys", k.Len())
 	}
@@ -147,7 +147,7 @@ func (k *Keyed) FitMemory() error {
 func (k *Keyed) spill() (spilled bool, err error) {
 	c, p := k.Context, &k.placement
 	op, ok := p.op.(Spiller)
-	if !ok || k.main.LocalFileBytes() >= c.MaxSpilled {
+	if !ok || k.main.Cache().LocalFileBytes() >= c.MaxSpilled {
 		return false, nil
 	}
 	done := k.beginDiskWork()
@@ -166,12 +166,12 @@ func (k *Keyed) spill() (spilled bool, err error) {
 }
 
 // NewLocalFile creates a file for a Spiller.
-func (k *Keyed) NewLocalFile() (heap.LocalFile, error) { return k.main.NewLocalFile() }
+func (k *Keyed) NewLocalFile() (heap.LocalFile, error) { return k.main.Cache().NewLocalFile() }
 
 // CopyToTier writes the result of FreezeByTime to the tier, for the MoveToStore of a Spiller. The conditions of
 // heap's LoadByTime apply.
 func (k *Keyed) CopyToTier() error {
-	return k.main.LoadByTime(k.Context.Context, k.placement.op.FreezeByTime())
+	return k.main.Cache().LoadByTime(k.Context.Context, k.placement.op.FreezeByTime())
 }
 
 // charge counts the state by time against the memory of the tier, if there is one. It reports whether there is also
@@ -188,7 +188,7 @@ func (k *Keyed) charge() (fits bool) {
 	records, outside := p.op.LogSize()
 	change := tables + int64(outside) - p.charged
 	p.charged += change
-	return k.main.ChargeByTime(change) >= tables+int64(records)*sortBytes
+	return k.main.Cache().ChargeByTime(change) >= tables+int64(records)*sortBytes
 }
 
 // placeAtBarrier decides where the state is in a snapshot and after it. Only checkpoints end an interval: a
@@ -249,7 +249,7 @@ func (k *Keyed) moveToStore(reason string) error {
 	}
 	done := k.beginDiskWork()
 	defer done()
-	k.main.AbsorbByTime()
+	k.main.Cache().AbsorbByTime()
 	if err := k.placement.op.MoveToStore(); err != nil {
 		return err
 	}

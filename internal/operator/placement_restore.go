@@ -73,7 +73,7 @@ func (d *diversion) WantsGroup(group int, bytes int64) bool {
 			return false
 		}
 		d.begun = true
-		d.keyed.Restorer.Begin(d.store.NewLocalFile, d.limit)
+		d.keyed.Restorer.Begin(d.store.Cache().NewLocalFile, d.limit)
 	}
 	d.checkBounds()
 	return !d.full
@@ -100,8 +100,8 @@ func (d *diversion) checkBounds() {
 	p := &d.keyed.placement
 	change := int64(d.keyed.Restorer.Bytes()) - p.charged
 	p.charged += change
-	room := d.store.ChargeByTime(change)
-	d.full = d.full || room < 0 || !d.store.CanKeepByTime() || d.store.LocalFileBytes() >= d.keyed.Context.MaxSpilled
+	room := d.store.Cache().ChargeByTime(change)
+	d.full = d.full || room < 0 || !d.store.CanKeepByTime() || d.store.Cache().LocalFileBytes() >= d.keyed.Context.MaxSpilled
 }
 
 // finish records that a successful restore has put keys into files.

@@ -14,10 +14,10 @@ func (k *Keyed) answerRecalls() {
 		if err := k.FitMemory(); err != nil {
 			return err
 		}
-		k.main.ReturnMemory()
+		k.main.Cache().ReturnMemory()
 		return nil
 	}
-	k.main.OnRecall(func() {
+	k.main.Cache().OnRecall(func() {
 		if !posted.Swap(true) {
 			post(answer)
 		}

@@ -12,74 +12,95 @@ import (
 // Bind ends the previous batch and resolves a new batch: afterwards Seek(i) makes the entry of
 // keys[i] current. hashes[i] must be the hash of keys[i]. A missing key gets an entry, which
 // Release removes unless state was written to it. Bind does not retain either slice.
-func (s *Store[K]) Bind(keys []K, hashes []uint32) { s.bind(keys, hashes, false) }
+func (s *Store[K]) Bind(keys []K, hashes []uint32) { s.bind(keys, hashes, bindAll) }
 
 // BindSome is Bind for the first keys, as many as the store can hold at once but at least one. It returns
 // their number.
 func (s *Store[K]) BindSome(keys []K, hashes []uint32) int {
-	b := &s.core.cache
 	s.Release() // It updates the limit.
+	n := len(keys)
+	if s.core.cache != nil {
+		n = min(n, s.core.cache.batchLimit())
+	}
 	// The limit follows recent rows, so these rows may be much larger. The load then stops early, and a quarter of the
-	// keys is tried. A single key is loaded whatever its size, which ends the loop.
-	for n := min(len(keys), s.core.batchLimit()); ; n = (n + 3) / 4 {
-		b.capped, b.cutShort = n > 1, false
-		s.bind(keys[:n], hashes, false)
-		b.capped, b.bound = false, s.core.arena.Live()
-		if !b.cutShort {
+	// keys is tried. The entries that were not loaded are empty and new, so the next bind removes them without a trace.
+	for ; n > 1; n = (n + 3) / 4 {
+		if s.bind(keys[:n], hashes, bindCapped) {
 			return n
 		}
-		// The entries that were not loaded are empty and new, so the next bind removes them without a trace.
 	}
+	// A single key is loaded whatever its size.
+	s.bind(keys[:n], hashes, bindAll)
+	return n
 }
 
-// BindChunk is Bind for a caller that calls PrefetchBlocks as it works through the keys.
-func (s *Store[K]) BindChunk(keys []K, hashes []uint32) { s.bind(keys, hashes, true) }
+// HasGrown reports whether the entries in use have grown so much that the batch of BindSome should end, because a
+// cache cannot evict them.
+func (c *core) HasGrown() bool { return c.cache != nil && c.cache.hasGrown() }
 
-func (s *Store[K]) bind(keys []K, hashes []uint32, skipSpans bool) {
+// BindChunk is Bind for a caller that calls PrefetchBlocks as it works through the keys.
+func (s *Store[K]) BindChunk(keys []K, hashes []uint32) { s.bind(keys, hashes, bindChunk) }
+
+// bindMode tells Bind, BindSome and BindChunk apart.
+type bindMode uint8
+
+const (
+	bindAll bindMode = iota
+	// bindCapped stops loading rows from a tier once they have filled a buffer.
+	bindCapped
+	// bindChunk leaves the spans of the fields to PrefetchBlocks.
+	bindChunk
+)
+
+// bind reports whether all keys have their state, which only bindCapped can prevent.
+func (s *Store[K]) bind(keys []K, hashes []uint32, mode bindMode) (complete bool) {
 	s.Release()
 	if len(keys) == 0 {
-		return
+		return true
 	}
 	s.encode(keys)
-	s.core.bind(hashes[:len(keys)])
-	s.core.touchFields(skipSpans)
+	complete = s.core.bind(hashes[:len(keys)], mode)
+	s.core.touchFields(mode == bindChunk)
 	s.core.readTime()
 	// The encoded keys may point into the caller's slice.
 	s.core.keys = encodedKeys{}
+	return complete
 }
 
-// bind looks up the batch in three tight loops, so that the cache misses within each loop overlap.
-// If a table grows meanwhile, its entries move. The loops then run again and find every key.
-func (c *core) bind(hashes []uint32) {
+// bind finds or creates the entries of the encoded keys.
+//
+// The state handles write to entries without any check. So all entries of the batch are preserved and marked as
+// changed now, even those that will only be read.
+func (c *core) bind(hashes []uint32, mode bindMode) (complete bool) {
 	c.ptrs = resize(c.ptrs, len(hashes))
 	c.open = true
-	// A new batch number lets a cache evict the entries of the previous batch.
-	c.cache.batch += batchStep
-	for grown := true; grown; {
-		c.locate(hashes)
-		// Small tables are in the CPU cache already.
-		if c.usage.arrays > cachedTables {
-			c.touch()
-		}
-		if c.keyLayout == keyWord {
-			grown = c.probeWords(hashes)
-		} else {
-			grown = c.probeKeys(hashes)
-		}
-		if c.cache.tier != nil {
-			// With a tier the probes insert nothing. admit loads the missing keys, which may move entries.
-			grown = c.admit(hashes)
-		}
+	if c.cache != nil {
+		return c.cache.bind(hashes, mode == bindCapped)
 	}
-	// The state handles write to entries without any check. So all entries of the batch are preserved and marked as
-	// changed now, even those that will only be read.
-	switch {
-	case c.cache.tier != nil: // admit has already marked the batch
-	case c.delta.on:
+	// If a table has grown, its entries have moved. The next probe then finds every key.
+	for grown := true; grown; {
+		grown = c.probe(hashes)
+	}
+	if c.delta.on {
 		c.markBatch()
-	default:
+	} else {
 		c.preserveBatch()
 	}
+	return true
+}
+
+// probe looks up the batch in three tight loops, so that the cache misses within each loop overlap. It inserts the
+// missing keys, and reports whether a table grew. With a tier, it leaves their entries nil instead.
+func (c *core) probe(hashes []uint32) (grown bool) {
+	c.locate(hashes)
+	// Small tables are in the CPU cache already.
+	if c.usage.arrays > cachedTables {
+		c.touch()
+	}
+	if c.keyLayout == keyWord {
+		return c.probeWords(hashes)
+	}
+	return c.probeKeys(hashes)
 }
 
 // locate sets ptrs to the homes of the hashes.
@@ -247,15 +268,11 @@ func (c *core) probeKeys(hashes []uint32) (grown bool) {
 }
 
 // findOrInsert sets ptrs[i] to the entry of key i, and inserts the entry if it is missing. With a
-// tier, it leaves a missing key to admit.
+// tier, it leaves a missing key to the cache.
 func (c *core) findOrInsert(i int, hash uint32) (grown bool) {
 	t := c.table(hash)
 	p := c.find(t, hash, i)
-	switch {
-	case p != nil:
-	case c.cache.tier != nil:
-		c.cache.missing = append(c.cache.missing, i)
-	default:
+	if p == nil && c.cache == nil {
 		p, grown = c.insert(hash, i)
 	}
 	c.ptrs[i] = p
@@ -319,7 +336,7 @@ func (c *core) insert(hash uint32, i int) (p entry.Ptr, grown bool) {
 	if c.preserves() {
 		c.preserve(g, t, c.position(t, p))
 	}
-	if c.cache.lastFlush != nil {
+	if c.cache != nil {
 		t.array.markDirty(c.position(t, p))
 	}
 	// A removal clears only the bits of a position, so the rest may be left from an earlier entry.

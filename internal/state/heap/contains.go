@@ -25,7 +25,7 @@ func (c *core) contains(hashes []uint32, found []bool) {
 		g := int(c.batch[i]) - c.groups.First
 		t := &c.tables[g]
 		hasEntry := t.used > 0 && c.find(t, hash, i) != nil
-		mayHaveRow := c.cache.written && c.cache.groups[g].partial
+		mayHaveRow := c.cache != nil && c.cache.mayHaveRows(g)
 		found[i] = hasEntry || mayHaveRow
 	}
 	c.ptrs = c.ptrs[:0]

@@ -39,9 +39,6 @@ func (m *entryMeta) heat() uint32  { return m.use & maxHeat }
 // snapshot.
 func (m *entryMeta) changedSince(snapshot uint32) bool { return m.seq&^inTierBit+m.heat() >= snapshot }
 
-// changed reports whether an entry is dirty, that is, may differ from its row in the tier.
-func (c *core) changed(m *entryMeta) bool { return m.changedSince(c.cache.flushed) }
-
 // metaBytes returns what the metadata adds to the size of an entry.
 func metaBytes(o Options) uintptr {
 	var padding uintptr
@@ -85,15 +82,6 @@ func (c *core) metaOf(p entry.Ptr) *entryMeta {
 	return (*entryMeta)(unsafe.Add(unsafe.Pointer(p), c.size-metaSize))
 }
 
-// markUsed marks an entry as changed and as used by the current batch. It must be preserved.
-func (c *core) markUsed(p entry.Ptr) {
-	m := c.metaOf(p)
-	if m.seq&^inTierBit != c.seq {
-		c.markChanged(p)
-	}
-	m.use = c.cache.batch | m.heat()
-}
-
 // markChanged marks an entry as changed. It must be preserved.
 func (c *core) markChanged(p entry.Ptr) {
 	seq := c.seqOf(p)
@@ -102,22 +90,17 @@ func (c *core) markChanged(p entry.Ptr) {
 		// snapshot, which recordRemoval relies on.
 		return
 	}
-	if c.cache.lastFlush != nil { // snapshots flush to the tier
-		m := c.metaOf(p)
-		if !m.changedSince(c.seq) {
-			at := c.locationOf(p)
-			c.tables[at.group].array.markDirty(at.pos)
-		}
-		// The heat rises if the entry changed, or was hot, in the previous interval too. Otherwise it starts again at
-		// 0.
-		heat := uint32(0)
-		if c.cache.alwaysFlush && m.changedSince(c.seq-1) {
-			heat = min(m.heat()+1, maxHeat)
-		}
-		m.use = m.batch() | heat
+	if c.cache != nil {
+		c.cache.noteChange(p)
 	}
 	*seq = inTierBit | c.seq // a snapshot taken since may have written it to the tier
 }
 
 // markNew initializes the metadata of a new entry.
-func (c *core) markNew(p entry.Ptr) { c.setMeta(p, entryMeta{use: c.cache.batch, seq: c.seq}) }
+func (c *core) markNew(p entry.Ptr) {
+	if c.cache != nil {
+		c.cache.markNew(p)
+		return
+	}
+	*c.seqOf(p) = c.seq
+}

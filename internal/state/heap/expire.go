@@ -101,7 +101,7 @@ func (c *core) sweepRun(s *sweep, t *table, to uint32) (emptied int) {
 		if *entry.Bits(p) != bits {
 			emptied++
 			// The entry has lost a whole field, which its row in the tier or the last snapshot may still have.
-			if c.cache.tier != nil || c.delta.on {
+			if c.cache != nil || c.delta.on {
 				c.markChanged(p)
 			}
 		}

@@ -68,8 +68,8 @@ type snapshots struct {
 // depends only on the number of key groups. The caller must release every Frozen.
 func (c *core) Freeze() *Frozen {
 	c.Release()
-	if c.cache.spill != nil {
-		c.finishSpills()
+	if c.cache != nil {
+		c.cache.finishSpills()
 	}
 	// The snapshot omits what has expired at the barrier, however late it is encoded.
 	c.readTime()
@@ -94,9 +94,9 @@ func (c *core) Freeze() *Frozen {
 			p.displaced = t.displaced
 		}
 	}
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		// If some state is only in the tier, the snapshot writes its dirty entries there and is read from the tier.
-		f.flush = c.startFlush()
+		f.flush = c.cache.startFlush()
 	}
 	c.pending = append(c.pending, f)
 	return f
@@ -160,8 +160,8 @@ func (c *core) unref() {
 	for d := range c.domains {
 		c.domains[d].wheel.close()
 	}
-	if c.cache.tier != nil {
-		c.cache.tier.Close()
+	if c.cache != nil {
+		c.cache.closeTier()
 	}
 	if c.copies != nil {
 		c.copies.Close()
@@ -181,7 +181,7 @@ func (c *core) reclaim() {
 			return false
 		}
 		if flushed {
-			c.recordFlush(f)
+			c.cache.recordFlush(f)
 		}
 		c.thaw(f)
 		return true

@@ -26,8 +26,8 @@ func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
 		}
 	}
 	// The tier may have keys that are not cached.
-	if s.core.cache.tier != nil && s.core.cache.groups[group-s.core.groups.First].partial {
-		s.core.tierKeys(group, add)
+	if s.core.cache != nil && s.core.cache.mayHaveRows(group-s.core.groups.First) {
+		s.core.cache.tierKeys(group, add)
 	}
 	return keys, hashes
 }

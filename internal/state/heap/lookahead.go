@@ -30,7 +30,7 @@ type Lookahead struct {
 // LookAhead fills l for a batch with the given hashes, and reports whether it did. It does not if
 // prefetching would gain nothing, or if the store has a tier, which reads large batches faster.
 func (c *core) LookAhead(l *Lookahead, hashes []uint32) bool {
-	if !c.prefetches() || c.cache.tier != nil {
+	if !c.prefetches() || c.cache != nil {
 		return false
 	}
 	c.Release()

@@ -1,14 +1,11 @@
 package heap
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
 
@@ -37,8 +34,8 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 	var value, heads []byte
 	if p := c.find(c.table(hash), hash, 0); p != nil {
 		value, heads, err = c.peekEntry(p, f, admit)
-	} else if c.cache.tier != nil && c.cache.groups[g-c.groups.First].partial {
-		value, heads, err = c.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field, admit)
+	} else if c.cache != nil && c.cache.mayHaveRows(g-c.groups.First) {
+		value, heads, err = c.cache.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field, admit)
 	}
 	size := 0
 	add := func(piece []byte) (err error) {
@@ -65,7 +62,7 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 	for err == nil && len(heads) > 0 {
 		var h spill.StoredHead
 		if h, heads, err = spill.CutHead(heads); err == nil && h.Field == field {
-			err = c.peekSpilled(g, h, value, add)
+			err = c.cache.peekSpilled(g, h, value, add)
 			return found, err
 		}
 	}
@@ -93,33 +90,7 @@ func (c *core) peekEntry(p entry.Ptr, f *entry.Field, admit func(int) error) (va
 		value, err = f.Append([]byte{}, p, v)
 	}
 	if err == nil && f.Spilled(p) > 0 {
-		heads, err = c.cache.spill.Heads.Append(nil, p, v)
+		heads, err = c.cache.peekHeads(p)
 	}
 	return value, heads, err
-}
-
-// peekRow is peekEntry for a key that is not cached.
-func (c *core) peekRow(key []byte, field int, admit func(int) error) (value, heads []byte, err error) {
-	var refused error // It is kept apart from the errors of the tier.
-	err = c.cache.tier.Fetch([][]byte{key}, func(_ int, row []byte) error {
-		r := RowReader{fields: c.fields, layout: c.cache.layout, heads: headsIndex(c.cache.layout)}
-		_, stored, err := r.parse(row)
-		if err == nil && c.fields[field].Collection == nil {
-			refused = admit(len(r.values[field]))
-		}
-		if err == nil && refused == nil {
-			value, heads = bytes.Clone(r.values[field]), bytes.Clone(stored)
-		}
-		return err
-	})
-	return value, heads, cmp.Or(err, refused)
-}
-
-// peekSpilled passes copies of the pieces of a spilled collection to add.
-func (c *core) peekSpilled(group int, h spill.StoredHead, tail []byte, add func([]byte) error) error {
-	table := c.cache.tier.Elements()
-	var w snapshot.PieceWriter
-	w.Reset(func(piece []byte) error { return add(bytes.Clone(piece)) })
-	err := h.Export(&w, h.ScanOf(table, group), group, &c.cache.layout[h.Field], tail)
-	return cmp.Or(err, w.Flush(), table.Idle())
 }

@@ -135,7 +135,7 @@ func (c *core) save(f *Frozen, p *capture, pos uint32) {
 	e := unsafe.Add(a.base, uintptr(pos)*c.size)
 	// A position that is taken without a copy counts as free for the encoder.
 	isUsed := *entry.Bits(entry.Ptr(e))&entry.Used != 0
-	isInTier := isUsed && f.flush != nil && !c.changed(c.metaOf(entry.Ptr(e)))
+	isInTier := isUsed && f.flush != nil && !c.cache.isDirty(c.metaOf(entry.Ptr(e)))
 	if isUsed && !isInTier {
 		if s.n%bufferEntries == 0 {
 			if c.copies == nil {

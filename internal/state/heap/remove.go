@@ -29,15 +29,12 @@ func (c *core) Release() {
 	// Each record pays for a little maintenance, so the work follows the input and needs no goroutine.
 	for _, s := range c.sweeps {
 		c.sweepTables(s, records)
-		if c.cache.tier != nil {
-			c.sweepTier(s, records)
-		}
 	}
 	if c.timed {
 		c.purgeStale(purgePerRecord * records)
 	}
-	if c.cache.tier != nil {
-		c.noteBatch(records)
+	if c.cache != nil {
+		c.cache.endBatch(records)
 	}
 	// Shrinking follows the removals and the sweeps, so that it sees what they have freed.
 	c.maintain(records)
@@ -60,7 +57,7 @@ func (c *core) removeEmpties() {
 		p := c.at(t, e.pos)
 		isEmpty := *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used
 		// An empty entry hides the key's row in the tier. If it were removed now, the next read would load that row.
-		hidesRow := isEmpty && c.cache.tier != nil && c.deferRemoval(e.group, p)
+		hidesRow := isEmpty && c.cache != nil && c.cache.deferRemoval(e.group, p)
 		if !isEmpty || hidesRow {
 			c.empties = c.empties[:last]
 			continue
@@ -116,5 +113,14 @@ func (c *core) remove(group int, t *table, pos uint32) {
 func (c *core) preserveAt(group int, t *table, pos uint32) {
 	if c.preserves() {
 		c.preserve(group, t, pos)
+	}
+}
+
+// clearFields frees the memory of an entry's values.
+func (c *core) clearFields(p entry.Ptr) {
+	for _, f := range c.fields {
+		if f.Has(p) {
+			f.Clear(p, c.arena)
+		}
 	}
 }

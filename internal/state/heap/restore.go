@@ -41,7 +41,7 @@ func (s *Store[K]) bindDecodedKey() {
 func (c *core) RestoreSection(group int, st snapshot.State, count int, data []byte) error {
 	c.Release()
 	restore := c.restore
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		restore = c.bufferSection
 	}
 	if err := restore(group, st, count, data); err != nil {
@@ -53,7 +53,7 @@ func (c *core) RestoreSection(group int, st snapshot.State, count int, data []by
 
 // Restored ends a restore.
 func (c *core) Restored() error {
-	if c.cache.tier == nil {
+	if c.cache == nil {
 		return nil
 	}
 	return c.restoreGroup()

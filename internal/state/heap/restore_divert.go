@@ -25,9 +25,9 @@ func (c *core) SafeMemory(stores int) int64 {
 
 // beginDiverted begins a key group if the Diverter wants it, and reports whether it has.
 func (c *core) beginDiverted(group, keys int, size int64) bool {
-	b := &c.cache
+	b := c.cache
 	bytes := 2*int64(keys)*int64(c.size) + size // A table is about half full.
-	if b.diverter == nil || !b.diverter.WantsGroup(group, bytes) {
+	if b == nil || b.diverter == nil || !b.diverter.WantsGroup(group, bytes) {
 		return false
 	}
 	b.restored[group-c.groups.First] = true

@@ -50,13 +50,13 @@ func (c *core) BeginGroup(group, keys int, size int64) error {
 		return err
 	}
 	g := group - c.groups.First
-	if c.tables[g].used > 0 || c.cache.tier != nil && c.cache.restored[g] {
+	if c.tables[g].used > 0 || c.cache != nil && c.cache.restored[g] {
 		return errGroupTwice
 	}
 	if c.beginDiverted(group, keys, size) {
 		return nil
 	}
-	if c.cache.tier != nil && !c.admitGroup(g, keys, size) {
+	if c.cache != nil && !c.admitGroup(g, keys, size) {
 		return c.beginRows(group)
 	}
 	c.load = groupLoad{group: group}
@@ -72,7 +72,7 @@ func (c *core) beginRows(group int) error {
 	c.stopDeltas()
 	rows, err := c.cache.tier.Load()
 	if err != nil {
-		return c.tierError(err)
+		return c.cache.tierError(err)
 	}
 	c.load = groupLoad{rows: rows, scratch: make([]uint64, c.size/8)}
 	c.continueRows(group)
@@ -154,7 +154,7 @@ func (c *core) beginKey(key []byte) error {
 		*entry.Hash(l.p), *entry.Bits(l.p) = hash, entry.Used
 		c.storeKey(l.p, 0)
 	}
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		c.markNew(l.p)
 	}
 	return nil
@@ -181,8 +181,8 @@ func (c *core) endKey() error {
 		return c.putRestored(p)
 	}
 	c.keepRestored(p)
-	if c.cache.tier != nil && c.isOverfull() {
-		c.trim()
+	if c.cache != nil && c.cache.isOverfull() {
+		c.cache.trim()
 	}
 	return nil
 }
@@ -193,18 +193,18 @@ func (c *core) putRestored(p entry.Ptr) (err error) {
 	if *entry.Bits(p)&entry.Present == 0 {
 		return nil
 	}
-	b := &c.cache
-	c.spillEntry(p, c.evictedLimit)
-	if b.row, err = c.appendRow(b.row[:0], p, c.arena.View()); err != nil {
+	b := c.cache
+	c.cache.spillEntry(p, c.cache.evictedLimit)
+	if b.row, err = c.cache.appendRow(b.row[:0], p, c.arena.View()); err != nil {
 		return err
 	}
-	c.detachTimers(c.load.group-c.groups.First, p)
+	c.cache.detachTimers(c.load.group-c.groups.First, p)
 	c.clearFields(p)
 	b.noteRow(len(b.row))
 	c.load.bytes += len(b.row)
-	b.keyBuf = c.appendRowKey(b.keyBuf[:0], c.load.group, p, c.arena.View())
+	b.keyBuf = c.cache.appendRowKey(b.keyBuf[:0], c.load.group, p, c.arena.View())
 	if err := c.load.rows.Put(b.keyBuf, b.row); err != nil {
-		return c.tierError(err)
+		return c.cache.tierError(err)
 	}
 	return nil
 }
@@ -218,12 +218,12 @@ func (c *core) EndGroup() error {
 	c.load = (groupLoad{})
 	if rows != nil {
 		if err := rows.Commit(); err != nil {
-			return c.tierError(err)
+			return c.cache.tierError(err)
 		}
 	}
 	c.resampleUsage()
-	if c.cache.tier != nil {
-		c.trim()
+	if c.cache != nil {
+		c.cache.trim()
 	}
 	return nil
 }

@@ -59,9 +59,9 @@ func (c *core) maintain(handled int) {
 
 // tidyArena lets the arena return the memory of a past peak.
 func (c *core) tidyArena() {
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		// A cache also has a limit for its arena, so it evicts before it tidies.
-		c.trim()
+		c.cache.trim()
 	} else {
 		c.arena.Tidy(math.MaxInt)
 	}
@@ -106,10 +106,10 @@ func (c *core) shrink(handled, positions int) {
 // vacant: they only wait for their deletion to be written, and must not hide that the state has fallen.
 func (c *core) keysOf(g int) uint32 {
 	used := c.tables[g].used
-	if c.cache.tier == nil {
+	if c.cache == nil {
 		return used
 	}
-	return used - min(used, c.cache.groups[g].vacant)
+	return used - min(used, c.cache.vacantIn(g))
 }
 
 // keysWithState is the sum of keysOf.
@@ -148,9 +148,7 @@ func (c *core) shrinkTable(g int) {
 	hasVacant := keys < t.used
 	// Dropping the vacant entries of a cache writes to the tier, so it happens only if the table can then shrink.
 	if hasVacant && sizeWith(keys) < t.positions() {
-		c.dropVacant(g)
-		c.removeEmpties()
-		c.commitEvictions()
+		c.cache.removeVacant(g)
 	}
 	// All entries move, including any vacant entries that could not be dropped.
 	size := sizeWith(t.used)

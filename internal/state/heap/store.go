@@ -162,7 +162,8 @@ type core struct {
 	timed   bool
 	domains [2]domain
 
-	cache   tierCache
+	// cache is nil without a tier.
+	cache   *Cache
 	delta   deltaTracker
 	chain   *Chain
 	usage   usage
@@ -214,7 +215,9 @@ func (c *core) abandon() {
 	if c.arena == nil {
 		return
 	}
-	c.cache.tier = nil // The caller of New still owns it.
+	if c.cache != nil {
+		c.cache.disown()
+	}
 	c.Close()
 }
 
@@ -255,12 +258,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		c.tables[i] = c.emptyTable()
 	}
 	if o.Tier != nil {
-		c.cache.init(&o)
-		c.cache.growth = c.BufferBytes() / firstBatch
-	}
-	c.cache.spill = spills
-	if spills != nil {
-		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
+		c.cache = newCache(c, &o, spills)
 	}
 	c.holders.Store(1) // Each snapshot is a further holder, and may outlive Close.
 	// A delta is written from the tables, so it requires that they hold all state. Those of a filled tier do not.
@@ -281,7 +279,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if !o.Filled {
 		return nil
 	}
-	return c.restoreFromTier()
+	return c.cache.restoreFromTier()
 }
 
 // registerFields records which fields need prefetching, a TTL sweep or a timer domain.
@@ -354,7 +352,7 @@ func (s *Store[K]) KeyEncoding() keygroup.Encoding[K] { return s.encoding }
 // Lookup ends the current batch and reports whether key has an entry. If so, that entry becomes the
 // current entry. hash must be the hash of key.
 func (s *Store[K]) Lookup(key K, hash uint32) bool {
-	if s.core.cache.tier != nil {
+	if s.core.cache != nil {
 		return s.lookupCached(key, hash)
 	}
 	s.Release()
@@ -378,8 +376,8 @@ func (c *core) Close() {
 	if c.load.rows != nil { // A restore has failed.
 		c.load.rows.Abort()
 	}
-	if c.cache.share != nil {
-		c.cache.share.Close()
+	if c.cache != nil {
+		c.cache.closeShare()
 	}
 	c.unref()
 }

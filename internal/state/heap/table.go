@@ -109,7 +109,7 @@ func (c *core) allocArray(positions uint32) (*array, error) {
 		pages: unsafe.Slice((*atomic.Uint32)(unsafe.Add(base, size-4*pages)), pages),
 		refs:  1,
 	}
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		a.dirty = unsafe.Slice((*atomic.Uint64)(unsafe.Add(base, entries)), pages)
 		// A set bit only means that the entry may be dirty. With all bits set, moveTo need not carry them over.
 		for i := range a.dirty {
@@ -122,7 +122,7 @@ func (c *core) allocArray(positions uint32) (*array, error) {
 // bytesPerPage returns an array's overhead per page: the page word and, with a tier, the dirty
 // bitmap.
 func (c *core) bytesPerPage() int {
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		return 4 + 8
 	}
 	return 4
@@ -194,12 +194,8 @@ func (c *core) moveTo(group int, a *array) {
 	t := &c.tables[group]
 	old := *t
 	*t = c.newTable(a)
-	if c.cache.tier != nil {
-		if a.size < old.size {
-			// The old cursor may be beyond the end of the smaller table.
-			c.cache.groups[group].cursor = 0
-		}
-		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
+	if c.cache != nil {
+		c.cache.noteResize(group, old.positions())
 	}
 	if old.array == nil {
 		return
@@ -286,4 +282,19 @@ func (c *core) homeOf(t *table, p entry.Ptr) uint32 {
 // copyEntry copies size bytes, a multiple of 8.
 func copyEntry(to, from entry.Ptr, size uintptr) {
 	copy(unsafe.Slice((*byte)(unsafe.Pointer(to)), size), unsafe.Slice((*byte)(unsafe.Pointer(from)), size))
+}
+
+// pageAt returns the first entry of a page.
+func (c *core) pageAt(a *array, page uint32) unsafe.Pointer {
+	return unsafe.Add(a.base, uintptr(page)*pagePositions*c.size)
+}
+
+// firstEntry returns the entry of a page that corresponds to the lowest set bit of positions.
+func (c *core) firstEntry(page unsafe.Pointer, positions uint64) entry.Ptr {
+	return entry.Ptr(unsafe.Add(page, uintptr(bits.TrailingZeros64(positions))*c.size))
+}
+
+// bytesOf returns the memory of a table with this many positions.
+func (c *core) bytesOf(positions uint32) int64 {
+	return int64(positions)*int64(c.size) + int64(c.bytesPerPage())*int64(max(positions>>pageShift, 1))
 }

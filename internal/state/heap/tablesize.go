@@ -36,7 +36,7 @@ func (c *core) limit(positions uint32) uint32 {
 
 // isLarge is false for the cache of a tier, whose share bounds its memory.
 func (c *core) isLarge(positions uint32) bool {
-	return positions >= c.largeTable && c.cache.tier == nil
+	return positions >= c.largeTable && c.cache == nil
 }
 
 // grownTo returns the size that grow(group, n) would give the table.

@@ -124,8 +124,9 @@ type TierFile struct {
 	CRC  uint32
 }
 
-// tierCache is the state that a store needs to act as the cache of a tier.
-type tierCache struct {
+// Cache is the state that a store needs to act as the cache of a tier.
+type Cache struct {
+	store *core
 	tier  Tier
 	share *memory.Share
 	// layout is Options.Layout, and is not nil.
@@ -174,10 +175,8 @@ type tierCache struct {
 	// leave the entries with spilled collections in the cache.
 	measured, keepHeads bool
 	evictedTimers       timerCounts
-	// While capped is true, a fetch stops once it has filled a buffer, and sets cutShort. bound is the
-	// arena's live bytes after the last fetch for a batch or for timers.
-	capped, cutShort bool
-	bound            int
+	// bound is the arena's live bytes after the last fetch for a batch or for timers.
+	bound int
 	// spared has the bits of the entries that the hands pass over.
 	spared uint32
 	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
@@ -216,37 +215,77 @@ type cachedGroup struct {
 	vacant uint32
 }
 
-func (b *tierCache) init(o *Options) {
-	b.tier = o.Tier
-	b.share = o.Share
-	b.layout = o.Layout
-	b.alwaysFlush = o.AlwaysFlush
-	b.awaitTurn = o.Turn
-	b.batch = batchStep
-	b.leaving = leaving{allowed: o.Incremental && !o.Share.IsNone(), wait: minLeaveWait}
-	b.stored.init(o.Stored)
-	b.groups = make([]cachedGroup, o.Range.Len())
-	b.restored = make([]bool, o.Range.Len())
+// newCache returns the cache of a store that has a tier. spills is nil if no collection can spill.
+func newCache(store *core, o *Options, spills *spill.Store) *Cache {
+	c := &Cache{
+		store: store, tier: o.Tier, share: o.Share, spill: spills,
+		layout: o.Layout, alwaysFlush: o.AlwaysFlush, awaitTurn: o.Turn,
+		batch:    batchStep,
+		leaving:  leaving{allowed: o.Incremental && !o.Share.IsNone(), wait: minLeaveWait},
+		groups:   make([]cachedGroup, o.Range.Len()),
+		restored: make([]bool, o.Range.Len()),
+	}
+	c.stored.init(o.Stored)
+	c.growth = c.bufferBytes() / firstBatch
+	if spills != nil {
+		spills.Options = spill.Options{
+			Table: o.Tier.Elements(), Host: spillHost{c}, Arena: store.arena,
+			Groups: store.groups, MaxParallelism: store.max,
+		}
+	}
+	return c
 }
 
-// panicOnTierError panics if err is not nil, which fails the task.
-func (c *core) panicOnTierError(err error) {
-	if err != nil {
-		c.arena.Fail(c.tierError(err))
+// Cache returns the store's cache, or nil if the store has no tier.
+func (c *core) Cache() *Cache { return c.cache }
+
+// disown leaves the tier to the caller of New, which still owns it if New fails.
+func (c *Cache) disown() { c.tier = nil }
+
+// closeShare returns the store's memory to the budget.
+func (c *Cache) closeShare() { c.share.Close() }
+
+// closeTier closes the tier, once no snapshot reads it.
+func (c *Cache) closeTier() {
+	if c.tier != nil {
+		c.tier.Close()
 	}
 }
 
-func (c *core) tierError(err error) error {
-	return fmt.Errorf("operator %q: %w: %w", c.operator, ErrTier, err)
+// mayHaveRows reports whether the tier may have rows for the keys of a table that have no entry.
+func (c *Cache) mayHaveRows(g int) bool { return c.groups[g].partial }
+
+// vacantIn estimates the number of entries of a table that only wait for their deletion to be written.
+func (c *Cache) vacantIn(g int) uint32 { return c.groups[g].vacant }
+
+// noteResize records that a table has moved from an array with old positions to its present one.
+func (c *Cache) noteResize(g int, old uint32) {
+	positions := c.store.tables[g].positions()
+	if positions < old {
+		// The old cursor may be beyond the end of the smaller table.
+		c.groups[g].cursor = 0
+	}
+	c.share.Add(c.store.bytesOf(positions) - c.store.bytesOf(old))
+}
+
+// panicOnTierError panics if err is not nil, which fails the task.
+func (c *Cache) panicOnTierError(err error) {
+	if err != nil {
+		c.store.arena.Fail(c.tierError(err))
+	}
+}
+
+func (c *Cache) tierError(err error) error {
+	return fmt.Errorf("operator %q: %w: %w", c.store.operator, ErrTier, err)
 }
 
 // deferRemoval reports whether an empty entry must stay until its deletion is written to the tier.
 // If so, it counts the entry as vacant.
-func (c *core) deferRemoval(group int, p entry.Ptr) bool {
-	if !c.cache.written || c.metaOf(p).seq&inTierBit == 0 {
+func (c *Cache) deferRemoval(group int, p entry.Ptr) bool {
+	if !c.written || c.store.metaOf(p).seq&inTierBit == 0 {
 		return false
 	}
-	c.cache.groups[group].vacant++
+	c.groups[group].vacant++
 	return true
 }
 
@@ -266,6 +305,6 @@ func appendPrefix(dst []byte, group int, hash uint32) []byte {
 }
 
 // appendRowKey appends the row key of an entry.
-func (c *core) appendRowKey(dst []byte, group int, p entry.Ptr, v memory.View) []byte {
-	return append(appendPrefix(dst, group, *entry.Hash(p)), c.encodedKey(p, v)...)
+func (c *Cache) appendRowKey(dst []byte, group int, p entry.Ptr, v memory.View) []byte {
+	return append(appendPrefix(dst, group, *entry.Hash(p)), c.store.encodedKey(p, v)...)
 }

@@ -9,48 +9,46 @@ const byTimeReserve = arenaReserve / 2
 // CanKeepByTime reports whether the next snapshot can have a FrozenByTime. It is false while the store uses its
 // tier, because snapshots then consist of the tier's rows.
 func (c *core) CanKeepByTime() bool {
-	b := &c.cache
-	return b.tier == nil || c.delta.on && !b.written && !b.share.IsNone()
+	if c.cache == nil {
+		return true
+	}
+	return c.delta.on && !c.cache.written && !c.cache.share.IsNone()
 }
 
-// Footprint returns the bytes of the tables and the arena.
-func (c *core) Footprint() int64 { return c.usage.arrays + int64(c.arena.Extent()) }
+// MayEverKeepByTime reports whether CanKeepByTime is true now, or can become true when the store leaves its tier.
+func (c *core) MayEverKeepByTime() bool { return c.CanKeepByTime() || c.cache.leaving.allowed }
 
 // ChargeByTime charges the share with the arena as it is now, and with a change in the bytes that state by time
 // takes outside the arena. It returns the bytes by which the state by time may still grow, which can be negative.
 // From now on the store evicts nothing to make room for the state by time, so the caller must shrink it if the
 // result is negative. The store must have a tier, and no batch may be bound.
-func (c *core) ChargeByTime(change int64) (room int64) {
-	b := &c.cache
-	b.keepsByTime = true
+func (c *Cache) ChargeByTime(change int64) (room int64) {
+	c.keepsByTime = true
 	if change != 0 {
-		b.share.Add(change)
+		c.share.Add(change)
 	}
 	c.charge()
-	b.trimmed = c.arena.Live() // The growth of the state by time is not that of the next batch's entries.
-	limit := b.arena + b.share.Room()
-	return limit - limit/byTimeReserve - int64(c.arena.Live())
+	c.trimmed = c.store.arena.Live() // The growth of the state by time is not that of the next batch's entries.
+	limit := c.arena + c.share.Room()
+	return limit - limit/byTimeReserve - int64(c.store.arena.Live())
 }
 
 // AbsorbByTime announces that the state by time moves to the store. Until the next ChargeByTime, the store evicts
 // entries to make room for what is left of the state by time.
-func (c *core) AbsorbByTime() { c.cache.keepsByTime = false }
+func (c *Cache) AbsorbByTime() { c.keepsByTime = false }
 
 // bytesByTime returns the bytes of the arena for which the store evicts nothing.
-func (c *core) bytesByTime() (n int) {
-	if c.cache.keepsByTime {
-		for _, f := range c.fields {
+func (c *Cache) bytesByTime() (n int) {
+	if c.keepsByTime {
+		for _, f := range c.store.fields {
 			n += f.Outside
 		}
 	}
 	return n
 }
 
-// MayEverKeepByTime reports whether CanKeepByTime is true now, or can become true when the store leaves its tier.
-func (c *core) MayEverKeepByTime() bool { return c.CanKeepByTime() || c.cache.leaving.allowed }
-
 // NewLocalFile is Tier.NewFile. The store must have a tier.
-func (c *core) NewLocalFile() (LocalFile, error) { return c.cache.tier.NewFile() }
+func (c *Cache) NewLocalFile() (LocalFile, error) { return c.tier.NewFile() }
 
 // LocalFileBytes is Tier.LocalFileBytes. The store must have a tier.
-func (c *core) LocalFileBytes() int64 { return c.cache.tier.LocalFileBytes() }
+func (c *Cache) LocalFileBytes() int64 { return c.tier.LocalFileBytes() }

@@ -1,9 +1,6 @@
 package heap
 
 import (
-	"math/bits"
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -22,28 +19,54 @@ func (a *array) markDirty(pos uint32) {
 	}
 }
 
-// pageAt returns the first entry of a page.
-func (c *core) pageAt(a *array, page uint32) unsafe.Pointer {
-	return unsafe.Add(a.base, uintptr(page)*pagePositions*c.size)
+// isDirty reports whether an entry may differ from its row in the tier.
+func (c *Cache) isDirty(m *entryMeta) bool { return m.changedSince(c.flushed) }
+
+// markNew initializes the metadata of a new entry, which belongs to the current batch.
+func (c *Cache) markNew(p entry.Ptr) { *c.store.metaOf(p) = entryMeta{use: c.batch, seq: c.store.seq} }
+
+// markUsed marks an entry as changed and as used by the current batch. It must be preserved.
+func (c *Cache) markUsed(p entry.Ptr) {
+	m := c.store.metaOf(p)
+	if m.seq&^inTierBit != c.store.seq {
+		c.store.markChanged(p)
+	}
+	m.use = c.batch | m.heat()
 }
 
-// firstEntry returns the entry of a page that corresponds to the lowest set bit of positions.
-func (c *core) firstEntry(page unsafe.Pointer, positions uint64) entry.Ptr {
-	return entry.Ptr(unsafe.Add(page, uintptr(bits.TrailingZeros64(positions))*c.size))
+// noteChange updates the dirty bit and the heat of an entry, before its first change since the last barrier is marked.
+func (c *Cache) noteChange(p entry.Ptr) {
+	if c.lastFlush == nil {
+		// Only a flush clears dirty bits or looks at the heat.
+		return
+	}
+	s := c.store
+	m := s.metaOf(p)
+	// An entry that is still hot counts as dirty for every flush so far, so none of them has cleared its bit.
+	if !m.changedSince(s.seq) {
+		at := s.locationOf(p)
+		s.tables[at.group].array.markDirty(at.pos)
+	}
+	// The heat rises if the entry changed, or was hot, in the previous interval too. Otherwise it starts again at 0.
+	heat := uint32(0)
+	if c.alwaysFlush && m.changedSince(s.seq-1) {
+		heat = min(m.heat()+1, maxHeat)
+	}
+	m.use = m.batch() | heat
 }
 
 // isChangedSince reports whether a position holds an entry that has changed since a snapshot.
-func (c *core) isChangedSince(e entry.Ptr, snapshot uint32) bool {
-	return *entry.Bits(e)&entry.Used != 0 && c.metaOf(e).changedSince(snapshot)
+func (c *Cache) isChangedSince(e entry.Ptr, snapshot uint32) bool {
+	return *entry.Bits(e)&entry.Used != 0 && c.store.metaOf(e).changedSince(snapshot)
 }
 
 // pruneDirty returns the positions of a locked page whose entries have changed since the snapshot flushed,
 // and clears the bits of the others. It leaves out the positions that the stage has taken.
-func (c *core) pruneDirty(a *array, page, flushed uint32, taken uint64) uint64 {
-	base, marked := c.pageAt(a, page), a.dirty[page].Load()&^taken
+func (c *Cache) pruneDirty(a *array, page, flushed uint32, taken uint64) uint64 {
+	base, marked := c.store.pageAt(a, page), a.dirty[page].Load()&^taken
 	var clean uint64
 	for left := marked; left != 0; left &= left - 1 {
-		if !c.isChangedSince(c.firstEntry(base, left), flushed) {
+		if !c.isChangedSince(c.store.firstEntry(base, left), flushed) {
 			clean |= left & -left
 		}
 	}
@@ -72,7 +95,7 @@ func (f *Frozen) collectDirty(p *capture, flushed uint32) {
 		f.touchDirty(p, first, end)
 		for page := first; page < end; page++ {
 			saved := p.savedOf(page)
-			f.collectPage(p, page, f.core.pruneDirty(a, page, flushed, saved.taken), saved.copied, flushed)
+			f.collectPage(p, page, f.core.cache.pruneDirty(a, page, flushed, saved.taken), saved.copied, flushed)
 			p.read.Store(page + 1)
 			a.unlock(page)
 		}

@@ -30,7 +30,7 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 	}
 	r.entries = func(g int, found func(key, row []byte) error) error {
 		if err := f.flush.snap.Scan(appendPrefix(nil, g, 0)[:groupBytes], found); err != nil {
-			return c.tierError(err)
+			return c.cache.tierError(err)
 		}
 		return nil
 	}

@@ -19,8 +19,8 @@ const (
 
 // makeRoom grows a key group's table or evicts from it until n more entries fit. It moves the entries
 // of all tables.
-func (c *core) makeRoom(g int, n uint32) {
-	t := &c.tables[g]
+func (c *Cache) makeRoom(g int, n uint32) {
+	t := &c.store.tables[g]
 	if t.array != nil {
 		t.limit = c.cacheLimit(t.size)
 	}
@@ -31,52 +31,59 @@ func (c *core) makeRoom(g int, n uint32) {
 		return
 	}
 	want := t.used + n - t.limit
-	if c.cache.groups[g].vacant >= max(want, t.used/evictShare) {
+	if c.groups[g].vacant >= max(want, t.used/evictShare) {
 		c.dropVacant(g)
 		if t.used+n <= t.limit {
 			return
 		}
 	}
 	if c.mayGrow(g, n) {
-		c.grow(g, n)
+		c.store.grow(g, n)
 		return
 	}
-	c.stopDeltas()
+	c.store.stopDeltas()
 	if t.array != nil {
 		c.evict(g, max(want, min(evictTogether, t.used/evictShare)))
 	}
 	if t.used+n > t.limit {
-		c.grow(g, n) // the batch alone exceeds the table
+		c.store.grow(g, n) // the batch alone exceeds the table
 	}
 }
 
 // cacheLimit returns the number of entries that a table of the cache may hold at present. During a flush, dirty entries
 // cannot be evicted, so the table may fill to a load factor of 0.75 instead of 0.7. A cache of 400,000 dirty entries then
 // takes 28,000 more keys before the stage must wait. The arena has a reserve for the same purpose.
-func (c *core) cacheLimit(positions uint32) uint32 {
-	if c.cache.lastFlush.inProgress() {
-		return max(c.limit(positions), positions/4*3)
+func (c *Cache) cacheLimit(positions uint32) uint32 {
+	if c.lastFlush.inProgress() {
+		return max(c.store.limit(positions), positions/4*3)
 	}
-	return c.limit(positions)
+	return c.store.limit(positions)
 }
 
 // mayGrow reports whether the share allows a table to grow for n more entries. The table may take the memory of a
 // state by time, which shrinks before the next batch.
-func (c *core) mayGrow(g int, n uint32) bool {
-	more := c.bytesOf(c.grownTo(g, n)) - c.bytesOf(c.tables[g].positions())
-	return c.cache.share.Fits(more - int64(c.bytesByTime()))
+func (c *Cache) mayGrow(g int, n uint32) bool {
+	more := c.store.bytesOf(c.store.grownTo(g, n)) - c.store.bytesOf(c.store.tables[g].positions())
+	return c.share.Fits(more - int64(c.bytesByTime()))
+}
+
+// removeVacant is dropVacant for a table that is about to shrink. It leaves no position listed and no write open.
+func (c *Cache) removeVacant(g int) {
+	c.dropVacant(g)
+	c.store.removeEmpties()
+	c.commitEvictions()
 }
 
 // dropVacant removes the empty entries of a key group and writes their deletions to the tier.
-func (c *core) dropVacant(g int) {
-	if c.cache.lastFlush.inProgress() {
+func (c *Cache) dropVacant(g int) {
+	if c.lastFlush.inProgress() {
 		return
 	}
-	t := &c.tables[g]
-	c.cache.groups[g].vacant = 0
+	t := &c.store.tables[g]
+	c.groups[g].vacant = 0
 	for pos := uint32(0); pos < t.size && t.used > 0; pos++ {
-		p := c.at(t, pos)
-		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used && m.batch() != c.cache.batch {
+		p := c.store.at(t, pos)
+		if m := c.store.metaOf(p); *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used && m.batch() != c.batch {
 			c.evictAt(g, pos)
 			pos-- // another entry may have moved here
 		}
@@ -85,8 +92,8 @@ func (c *core) dropVacant(g int) {
 
 // evict evicts or spills up to n entries of a key group's table, and returns their number. It waits for a
 // flush in progress if there are not enough clean entries.
-func (c *core) evict(g int, n uint32) uint32 {
-	flushing := c.cache.lastFlush.inProgress()
+func (c *Cache) evict(g int, n uint32) uint32 {
+	flushing := c.lastFlush.inProgress()
 	evicted := c.advanceHand(g, n, flushing)
 	if evicted < n && flushing {
 		c.awaitFlush()
@@ -98,8 +105,8 @@ func (c *core) evict(g int, n uint32) uint32 {
 // advanceHand moves the hand of a key group until n entries are evicted. It passes each page at
 // most twice; on the second pass every entry outside the current batch is idle. If kept is true,
 // dirty entries are not evicted.
-func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
-	t, b := &c.tables[g], &c.cache.groups[g]
+func (c *Cache) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
+	t, b := &c.store.tables[g], &c.groups[g]
 	if t.array == nil {
 		return 0
 	}
@@ -109,9 +116,9 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 	spare := n * sparedPerEviction
 	for left := 2 * t.size; left > 0 && evicted < n; left-- {
 		pos := b.hand & (t.size - 1) // With a tier, the size is a power of 2.
-		p := c.at(t, pos)
-		switch m := c.metaOf(p); {
-		case *entry.Bits(p)&(entry.Used|c.cache.spared) != entry.Used || !c.isIdle(m, b.visited[pos>>pageShift]) || kept && c.changed(m):
+		p := c.store.at(t, pos)
+		switch m := c.store.metaOf(p); {
+		case *entry.Bits(p)&(entry.Used|c.spared) != entry.Used || !c.isIdle(m, b.visited[pos>>pageShift]) || kept && c.isDirty(m):
 		case spare > 0 && (kept || left > t.size) && c.isPlanned(p):
 			if !kept { // Waiting for the flush costs less than reading the key again.
 				spare--
@@ -128,7 +135,7 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 		}
 		b.hand = t.wrap(pos + 1)
 		if b.hand&(pagePositions-1) == 0 {
-			b.visited[pos>>pageShift] = c.cache.batch
+			b.visited[pos>>pageShift] = c.batch
 			b.hand = (b.hand + (handStride-1)*pagePositions) & (t.size - 1)
 		}
 	}
@@ -137,15 +144,15 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 
 // spillIdle spills the collections of an idle entry, and reports whether the entry must stay. Spilling
 // makes the entry dirty, so its eviction must wait for a flush in progress.
-func (c *core) spillIdle(g int, pos uint32, flushing bool) (stays bool) {
-	b, t := &c.cache, &c.tables[g]
-	if b.spill == nil {
+func (c *Cache) spillIdle(g int, pos uint32, flushing bool) (stays bool) {
+	t := &c.store.tables[g]
+	if c.spill == nil {
 		return false
 	}
-	p := c.at(t, pos)
-	c.preserveAt(g, t, pos)
+	p := c.store.at(t, pos)
+	c.store.preserveAt(g, t, pos)
 	spilled := c.spillEntry(p, c.evictedLimit)
-	if b.keepHeads && b.spill.Heads.Has(p) {
+	if c.keepHeads && c.spill.Heads.Has(p) {
 		return true
 	}
 	if spilled && flushing {
@@ -156,74 +163,63 @@ func (c *core) spillIdle(g int, pos uint32, flushing bool) (stays bool) {
 
 // isIdle reports whether no batch has used an entry since the hand passed. It compares ages, so the
 // current batch is never idle, even after the counter wraps around.
-func (c *core) isIdle(m *entryMeta, visited uint32) bool {
-	return c.cache.batch-m.batch() > c.cache.batch-visited
+func (c *Cache) isIdle(m *entryMeta, visited uint32) bool {
+	return c.batch-m.batch() > c.batch-visited
 }
 
 // evictAt removes the entry at pos, and writes it to the tier if it is dirty.
-func (c *core) evictAt(g int, pos uint32) {
-	t := &c.tables[g]
-	p := c.at(t, pos)
-	c.preserveAt(g, t, pos)
+func (c *Cache) evictAt(g int, pos uint32) {
+	t := &c.store.tables[g]
+	p := c.store.at(t, pos)
+	c.store.preserveAt(g, t, pos)
 	present := *entry.Bits(p) & entry.Present
-	b := &c.cache
-	if c.cur.LargeMaps {
-		b.keyBuf = c.appendRowKey(b.keyBuf[:0], g+c.groups.First, p, c.arena.View())
-		b.large.set(b.keyBuf, largeRow{})
+	if c.store.cur.LargeMaps {
+		c.keyBuf = c.appendRowKey(c.keyBuf[:0], g+c.store.groups.First, p, c.store.arena.View())
+		c.large.set(c.keyBuf, largeRow{})
 	}
-	if m := c.metaOf(p); c.changed(m) {
+	if m := c.store.metaOf(p); c.isDirty(m) {
 		c.panicOnTierError(c.writeBack(g, p, m.seq&inTierBit != 0))
 	}
 	if present != 0 {
-		c.cache.groups[g].partial, c.cache.written = true, true
+		c.groups[g].partial, c.written = true, true
 		c.detachTimers(g, p)
 	}
-	c.clearFields(p)
-	c.remove(g, t, pos)
-	if c.cache.changeBytes >= c.changeLimit() {
+	c.store.clearFields(p)
+	c.store.remove(g, t, pos)
+	if c.changeBytes >= c.changeLimit() {
 		c.commitEvictions()
 	}
 }
 
-// clearFields frees the memory of an entry's values.
-func (c *core) clearFields(p entry.Ptr) {
-	for _, f := range c.fields {
-		if f.Has(p) {
-			f.Clear(p, c.arena)
-		}
-	}
-}
-
 // writeBack adds the row of an entry or its deletion to the uncommitted evictions.
-func (c *core) writeBack(g int, p entry.Ptr, deleted bool) (err error) {
-	b := &c.cache
+func (c *Cache) writeBack(g int, p entry.Ptr, deleted bool) (err error) {
 	empty := *entry.Bits(p)&entry.Present == 0
 	if empty && !deleted {
 		return nil
 	}
-	if b.changes == nil {
-		b.changes = b.tier.Change()
+	if c.changes == nil {
+		c.changes = c.tier.Change()
 	}
-	b.keyBuf = c.appendRowKey(b.keyBuf[:0], g+c.groups.First, p, c.arena.View())
-	b.changeBytes += len(b.keyBuf)
+	c.keyBuf = c.appendRowKey(c.keyBuf[:0], g+c.store.groups.First, p, c.store.arena.View())
+	c.changeBytes += len(c.keyBuf)
 	if empty {
-		return b.changes.Delete(b.keyBuf)
+		return c.changes.Delete(c.keyBuf)
 	}
-	if b.row, err = c.appendRow(b.row[:0], p, c.arena.View()); err != nil {
+	if c.row, err = c.appendRow(c.row[:0], p, c.store.arena.View()); err != nil {
 		return err
 	}
-	b.changeBytes += len(b.row)
-	b.noteRow(len(b.row))
-	return b.changes.Put(b.keyBuf, b.row)
+	c.changeBytes += len(c.row)
+	c.noteRow(len(c.row))
+	return c.changes.Put(c.keyBuf, c.row)
 }
 
 // detachTimers makes the timer references of an evicted entry refer to its row.
-func (c *core) detachTimers(g int, p entry.Ptr) {
-	if !c.timed {
+func (c *Cache) detachTimers(g int, p entry.Ptr) {
+	if !c.store.timed {
 		return
 	}
-	for i := range c.domains {
-		d := &c.domains[i]
+	for i := range c.store.domains {
+		d := &c.store.domains[i]
 		if d.field == nil || !d.field.Has(p) {
 			continue
 		}
@@ -237,30 +233,24 @@ func (c *core) detachTimers(g int, p entry.Ptr) {
 }
 
 // commitEvictions commits the evicted rows to the tier.
-func (c *core) commitEvictions() {
-	b := &c.cache
-	if b.changes == nil {
+func (c *Cache) commitEvictions() {
+	if c.changes == nil {
 		return
 	}
-	changes := b.changes
-	b.changes, b.changeBytes = nil, 0
+	changes := c.changes
+	c.changes, c.changeBytes = nil, 0
 	c.panicOnTierError(changes.Commit())
 }
 
 // evictAll empties the cache, so that the next use of any key reads its row. With NoBudget, the
 // smallest tables would otherwise hold all keys of a typical test.
-func (c *core) evictAll() {
-	c.stopDeltas()
-	c.cache.batch += batchStep // the last batch is over
-	for g := range c.tables {
-		if t := &c.tables[g]; t.used > 0 && t.displaced == 0 { // See endAdvance.
+func (c *Cache) evictAll() {
+	c.store.stopDeltas()
+	c.batch += batchStep // the last batch is over
+	for g := range c.store.tables {
+		if t := &c.store.tables[g]; t.used > 0 && t.displaced == 0 { // See endAdvance.
 			c.evict(g, t.used)
 		}
 	}
 	c.commitEvictions()
-}
-
-// bytesOf returns the memory of a table with this many positions.
-func (c *core) bytesOf(positions uint32) int64 {
-	return int64(positions)*int64(c.size) + int64(c.bytesPerPage())*int64(max(positions>>pageShift, 1))
 }

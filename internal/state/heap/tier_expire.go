@@ -51,43 +51,43 @@ type tierSweep struct {
 
 // sweepTier counts the processed records and, when a turn is due, removes expired state from the
 // next rows.
-func (c *core) sweepTier(s *sweep, records int) {
-	b, t := &c.cache, &s.tier
+func (c *Cache) sweepTier(s *sweep, records int) {
+	t := &s.tier
 	t.credit = min(t.credit+records, sweepTogether)
-	if !b.written || b.lastFlush.inProgress() {
+	if !c.written || c.lastFlush.inProgress() {
 		return
 	}
 	if !t.begun {
 		c.beginTierSweep(s)
 	}
-	due := t.credit == sweepTogether || !s.lenient && c.cur.Now >= t.overdue
+	due := t.credit == sweepTogether || !s.lenient && c.store.cur.Now >= t.overdue
 	if due {
-		t.credit, t.overdue = 0, c.cur.Now+max(s.lifetime/pauseShare, minPause)
+		t.credit, t.overdue = 0, c.store.cur.Now+max(s.lifetime/pauseShare, minPause)
 	}
 	switch {
-	case due && t.rests > 0 && c.cur.Now < t.restUntil:
+	case due && t.rests > 0 && c.store.cur.Now < t.restUntil:
 		t.rests--
 	case due || t.rowsBehind:
 		t.rowsBehind = s.takeTurns(func() (read, removed int) { return c.sweepRows(s) })
 	}
-	n := sweepTogether * c.perRecord
-	if b.spill.Used() && (due || t.elementsBehind || !s.lenient && b.spill.Unswept(&t.elements) >= n) {
-		t.elementsBehind = s.takeTurns(func() (read, removed int) { return b.spill.Sweep(&t.elements, n, c.cur.Now) })
+	n := sweepTogether * c.store.perRecord
+	if c.spill.Used() && (due || t.elementsBehind || !s.lenient && c.spill.Unswept(&t.elements) >= n) {
+		t.elementsBehind = s.takeTurns(func() (read, removed int) { return c.spill.Sweep(&t.elements, n, c.store.cur.Now) })
 	}
 }
 
 // beginTierSweep chooses the positions of the first turn.
-func (c *core) beginTierSweep(s *sweep) {
-	b, t := &c.cache, &s.tier
+func (c *Cache) beginTierSweep(s *sweep) {
+	t := &s.tier
 	t.begun = true
 	t.elements.Lenient = s.lenient
 	if s.lenient {
 		return
 	}
-	t.next = appendPrefix(nil, c.groups.First+rand.IntN(len(c.tables)), rand.Uint32())
+	t.next = appendPrefix(nil, c.store.groups.First+rand.IntN(len(c.store.tables)), rand.Uint32())
 	t.overdue = math.MinInt64
-	if b.spill.Used() {
-		b.spill.SweepFromRandomRow(&t.elements)
+	if c.spill.Used() {
+		c.spill.SweepFromRandomRow(&t.elements)
 	}
 }
 
@@ -104,12 +104,12 @@ func (s *sweep) takeTurns(turn func() (read, removed int)) (behind bool) {
 }
 
 // sweepRows removes expired state from the next rows. It returns the bytes that it has read and removed.
-func (c *core) sweepRows(s *sweep) (read, removed int) {
-	b, t := &c.cache, &s.tier
-	left := sweepTogether * max(1, c.perRecord/rowShare)
+func (c *Cache) sweepRows(s *sweep) (read, removed int) {
+	t := &s.tier
+	left := sweepTogether * max(1, c.store.perRecord/rowShare)
 	from := t.next
 	t.next = nil // After the last row, the sweep starts again from the first.
-	err := b.tier.Walk(from, func(key, row []byte) (more bool, err error) {
+	err := c.tier.Walk(from, func(key, row []byte) (more bool, err error) {
 		if left == 0 {
 			t.next = append([]byte(nil), key...)
 			return false, nil
@@ -120,11 +120,11 @@ func (c *core) sweepRows(s *sweep) (read, removed int) {
 		removed += n
 		return true, err
 	})
-	c.keys = encodedKeys{}
+	c.store.keys = encodedKeys{}
 	c.panicOnTierError(err)
 	t.rests = 0
-	if left == 0 && b.changes == nil {
-		t.rests, t.restUntil = sweepRests, c.cur.Now+s.lifetime/lifetimeShare
+	if left == 0 && c.changes == nil {
+		t.rests, t.restUntil = sweepRests, c.store.cur.Now+s.lifetime/lifetimeShare
 	}
 	c.commitEvictions()
 	return read, removed
@@ -132,7 +132,7 @@ func (c *core) sweepRows(s *sweep) (read, removed int) {
 
 // sweepRow removes the expired state from a row, and deletes the row if nothing remains. It returns the number of
 // bytes that it has removed. A key that has an entry is left to the table's sweep.
-func (c *core) sweepRow(key, row []byte, mask uint32) (removed int, err error) {
+func (c *Cache) sweepRow(key, row []byte, mask uint32) (removed int, err error) {
 	// The lookup is cheaper than pruning a large row, but not than pruning a small row.
 	if len(row) > minPatchedRow {
 		if cached, err := c.hasEntry(key); err != nil || cached {
@@ -145,53 +145,51 @@ func (c *core) sweepRow(key, row []byte, mask uint32) (removed int, err error) {
 	if cached, err := c.hasEntry(key); err != nil || cached {
 		return 0, err
 	}
-	b := &c.cache
-	if b.changes == nil {
-		b.changes = b.tier.Change()
+	if c.changes == nil {
+		c.changes = c.tier.Change()
 	}
-	if len(b.row) == 0 {
-		return len(key) + len(row), b.changes.Delete(key)
+	if len(c.row) == 0 {
+		return len(key) + len(row), c.changes.Delete(key)
 	}
-	return len(row) - len(b.row), b.changes.Put(key, b.row)
+	return len(row) - len(c.row), c.changes.Put(key, c.row)
 }
 
 // hasEntry reports whether the key of a row is in the cache.
-func (c *core) hasEntry(rowKey []byte) (bool, error) {
-	if err := c.bindKey(rowKey[prefixBytes:]); err != nil {
+func (c *Cache) hasEntry(rowKey []byte) (bool, error) {
+	if err := c.store.bindKey(rowKey[prefixBytes:]); err != nil {
 		return false, err
 	}
-	group := int(binary.BigEndian.Uint16(rowKey)) - c.groups.First
-	return c.find(&c.tables[group], binary.BigEndian.Uint32(rowKey[groupBytes:]), 0) != nil, nil
+	group := int(binary.BigEndian.Uint16(rowKey)) - c.store.groups.First
+	return c.store.find(&c.store.tables[group], binary.BigEndian.Uint32(rowKey[groupBytes:]), 0) != nil, nil
 }
 
 // pruneRow reports whether a field in mask has expired parts. If so, it sets cache.row to the rest
 // of the row, which is empty if nothing remains.
-func (c *core) pruneRow(row []byte, mask uint32) (changed bool, err error) {
-	b := &c.cache
-	r := &b.rows
-	if err := r.open(c.fields, row); err != nil {
+func (c *Cache) pruneRow(row []byte, mask uint32) (changed bool, err error) {
+	r := &c.rows
+	if err := r.open(c.store.fields, row); err != nil {
 		return false, err
 	}
 	present := r.left
 	if present&mask == 0 {
 		return false, nil
 	}
-	b.pruned = b.pruned[:0]
+	c.pruned = c.pruned[:0]
 	for r.left != 0 {
-		before, at := r.rest, len(b.pruned)
-		i, value, _, err := r.next(c.fields)
+		before, at := r.rest, len(c.pruned)
+		i, value, _, err := r.next(c.store.fields)
 		if err != nil {
 			return false, err
 		}
-		f := c.fields[i]
+		f := c.store.fields[i]
 		if f.Bit&mask == 0 {
-			b.pruned = append(b.pruned, before[:len(before)-len(r.rest)]...)
+			c.pruned = append(c.pruned, before[:len(before)-len(r.rest)]...)
 			continue
 		}
-		if b.pruned, err = appendPruned(b.pruned, f, value, c.cur.Now); err != nil {
+		if c.pruned, err = appendPruned(c.pruned, f, value, c.store.cur.Now); err != nil {
 			return false, fmt.Errorf("state %q: %w", f.Name, err)
 		}
-		switch len(b.pruned) - at {
+		switch len(c.pruned) - at {
 		case 0:
 			present &^= f.Bit
 			changed = true
@@ -200,9 +198,9 @@ func (c *core) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 			changed = true
 		}
 	}
-	b.row = b.row[:0]
+	c.row = c.row[:0]
 	if changed && present != 0 {
-		b.row = append(binary.AppendUvarint(b.row, uint64(present)), b.pruned...)
+		c.row = append(binary.AppendUvarint(c.row, uint64(present)), c.pruned...)
 	}
 	return changed, nil
 }

@@ -12,73 +12,84 @@ import (
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
-// admit pins the entries of the batch and creates the missing entries. It reports whether any were
-// missing, in which case entries may have moved.
-func (c *core) admit(hashes []uint32) bool {
-	b := &c.cache
-	if len(b.missing) == 0 {
-		c.pinBatch()
-		return false
-	}
-	for _, p := range c.ptrs {
-		if p != nil {
-			c.pin(p)
+// bind begins a batch: it pins the entries of the keys, and loads those that are missing. If capped is true, it stops
+// loading once the rows have filled a buffer. It reports whether it has loaded all rows.
+func (c *Cache) bind(hashes []uint32, capped bool) (complete bool) {
+	s := c.store
+	// The new number unpins the entries of the previous batch.
+	c.batch += batchStep
+	s.probe(hashes)
+	c.missing = c.missing[:0]
+	for i, p := range s.ptrs {
+		if p == nil {
+			c.missing = append(c.missing, i)
 		}
 	}
-	c.sortMissing(hashes)
-	c.fetchMissing(hashes)
-	b.missing = b.missing[:0]
-	return true
+	complete = true
+	if len(c.missing) > 0 {
+		// Making room for the missing keys must not evict the others.
+		for _, p := range s.ptrs {
+			if p != nil {
+				c.pin(p)
+			}
+		}
+		c.sortMissing(hashes)
+		complete = c.fetchMissing(hashes, c.fetchRoom(capped))
+		// Every key has an entry now, but evictions and growth have moved entries.
+		s.probe(hashes)
+	}
+	c.pinBatch()
+	c.beginGrowth()
+	return complete
 }
 
 // pin preserves and marks an entry that is about to be used. The entry is not evicted during the
 // current batch.
-func (c *core) pin(p entry.Ptr) {
-	c.delta.touched = c.seq
-	c.preserveEntry(p)
+func (c *Cache) pin(p entry.Ptr) {
+	c.store.delta.touched = c.store.seq
+	c.store.preserveEntry(p)
 	c.markUsed(p)
 }
 
 // pinBatch pins all entries of the batch.
-func (c *core) pinBatch() {
-	c.delta.touched = c.seq
-	c.preserveBatch()
-	for _, p := range c.ptrs {
+func (c *Cache) pinBatch() {
+	c.store.delta.touched = c.store.seq
+	c.store.preserveBatch()
+	for _, p := range c.store.ptrs {
 		c.markUsed(p)
 	}
 }
 
 // sortMissing sorts the missing keys in row order and removes duplicates.
-func (c *core) sortMissing(hashes []uint32) {
-	m := c.cache.missing
+func (c *Cache) sortMissing(hashes []uint32) {
+	m := c.missing
 	compare := func(i, j int) int {
-		if x := cmp.Compare(c.batch[i], c.batch[j]); x != 0 {
+		if x := cmp.Compare(c.store.batch[i], c.store.batch[j]); x != 0 {
 			return x
 		}
 		if x := cmp.Compare(hashes[i], hashes[j]); x != 0 {
 			return x
 		}
-		return bytes.Compare(c.batchKey(i), c.batchKey(j))
+		return bytes.Compare(c.store.batchKey(i), c.store.batchKey(j))
 	}
 	c.presortMissing(hashes)
 	slices.SortFunc(m, compare)
-	c.cache.missing = slices.CompactFunc(m, func(i, j int) bool { return compare(i, j) == 0 })
+	c.missing = slices.CompactFunc(m, func(i, j int) bool { return compare(i, j) == 0 })
 }
 
 // presortMissing sorts the missing keys by key group and hash, as plain integers, which is several times as
 // fast as a sort by a function. It does nothing if the batch's indexes do not fit beside the hashes.
-func (c *core) presortMissing(hashes []uint32) {
-	b := &c.cache
+func (c *Cache) presortMissing(hashes []uint32) {
 	if len(hashes) > math.MaxUint16 {
 		return
 	}
-	b.order = resize(b.order, len(b.missing))
-	for k, i := range b.missing {
-		b.order[k] = uint64(c.batch[i])<<48 | uint64(hashes[i])<<16 | uint64(i)
+	c.order = resize(c.order, len(c.missing))
+	for k, i := range c.missing {
+		c.order[k] = uint64(c.store.batch[i])<<48 | uint64(hashes[i])<<16 | uint64(i)
 	}
-	slices.Sort(b.order)
-	for k, x := range b.order {
-		b.missing[k] = int(uint16(x))
+	slices.Sort(c.order)
+	for k, x := range c.order {
+		c.missing[k] = int(uint16(x))
 	}
 }
 
@@ -95,62 +106,62 @@ func (c *core) batchKey(i int) []byte {
 }
 
 // fetchMissing creates entries for the sorted missing keys and fills them from the tier where it
-// has a row.
-func (c *core) fetchMissing(hashes []uint32) {
-	b := &c.cache
-	c.makeRoomFor(len(b.missing), func(i int) int { return int(c.batch[b.missing[i]]) - c.groups.First })
-	b.keys = b.keys[:0]
-	b.found = b.found[:0]
-	b.keyBuf = b.keyBuf[:0]
-	b.turnover.miss(len(b.missing))
-	for _, i := range b.missing {
-		p, _ := c.insert(hashes[i], i)
+// has a row. It stops after room bytes of rows, and reports whether it has loaded all.
+func (c *Cache) fetchMissing(hashes []uint32, room int) (complete bool) {
+	c.makeRoomFor(len(c.missing), func(i int) int { return int(c.store.batch[c.missing[i]]) - c.store.groups.First })
+	c.keys = c.keys[:0]
+	c.found = c.found[:0]
+	c.keyBuf = c.keyBuf[:0]
+	c.turnover.miss(len(c.missing))
+	for _, i := range c.missing {
+		p, _ := c.store.insert(hashes[i], i)
 		c.markNew(p)
-		if g := int(c.batch[i]); b.groups[g-c.groups.First].partial {
-			start := len(b.keyBuf)
-			b.keyBuf = append(appendPrefix(b.keyBuf, g, hashes[i]), c.batchKey(i)...)
-			b.keys = append(b.keys, b.keyBuf[start:])
-			b.found = append(b.found, p)
+		if g := int(c.store.batch[i]); c.groups[g-c.store.groups.First].partial {
+			start := len(c.keyBuf)
+			c.keyBuf = append(appendPrefix(c.keyBuf, g, hashes[i]), c.store.batchKey(i)...)
+			c.keys = append(c.keys, c.keyBuf[start:])
+			c.found = append(c.found, p)
 		}
 	}
-	if len(b.keys) == 0 {
-		return
+	if len(c.keys) == 0 {
+		return true
 	}
-	c.readTime()
-	room := c.fetchRoom()
-	c.endFetch(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadEvicted(b.found[i], row, &room) }))
-	if room < 0 { // The fetch has stopped early.
-		return
+	c.store.readTime()
+	err := c.tier.Fetch(c.keys, func(i int, row []byte) error { return c.loadEvicted(c.found[i], row, &room) })
+	if !c.endFetch(err) {
+		return false
 	}
-	for _, p := range b.found {
-		if c.metaOf(p).seq&inTierBit != 0 {
-			b.turnover.found++
+	for _, p := range c.found {
+		if c.store.metaOf(p).seq&inTierBit != 0 {
+			c.turnover.found++
 		}
 	}
+	return true
 }
 
 // fetchRoom returns the bytes of rows after which a fetch stops. The limit of a batch is only an estimate.
-func (c *core) fetchRoom() int {
-	if c.cache.capped {
-		return 2 * c.BufferBytes()
+func (c *Cache) fetchRoom(capped bool) int {
+	if capped {
+		return 2 * c.bufferBytes()
 	}
 	return math.MaxInt
 }
 
-func (c *core) endFetch(err error) {
+// endFetch takes the error of a fetch, and reports whether the fetch has loaded all its rows.
+func (c *Cache) endFetch(err error) (complete bool) {
 	if errors.Is(err, errStopScan) {
-		c.cache.cutShort = true
-	} else {
-		c.panicOnTierError(err)
+		return false
 	}
+	c.panicOnTierError(err)
+	return true
 }
 
 // loadEvicted is loadRow for a key that was evicted, or restored to the tier. It stops the fetch once room
 // is used up.
-func (c *core) loadEvicted(p entry.Ptr, row []byte, room *int) error {
+func (c *Cache) loadEvicted(p entry.Ptr, row []byte, room *int) error {
 	err := c.loadRow(p, row)
-	for i := range c.domains {
-		if f := c.domains[i].field; f != nil && f.Has(p) {
+	for i := range c.store.domains {
+		if f := c.store.domains[i].field; f != nil && f.Has(p) {
 			c.countEvictedTimers(*entry.Hash(p), (*timers)(f.At(p)).ref, -1)
 		}
 	}
@@ -163,7 +174,7 @@ func (c *core) loadEvicted(p entry.Ptr, row []byte, room *int) error {
 
 // makeRoomFor makes room for n entries. group(i) returns the table of entry i; the entries of one
 // table must be adjacent.
-func (c *core) makeRoomFor(n int, group func(i int) int) {
+func (c *Cache) makeRoomFor(n int, group func(i int) int) {
 	for from := 0; from < n; {
 		to := from + 1
 		for to < n && group(to) == group(from) {
@@ -176,37 +187,38 @@ func (c *core) makeRoomFor(n int, group func(i int) int) {
 }
 
 // fetchHashes loads every row that has the hash of one of the references and no entry yet. It moves
-// entries. The references must be as sortRefs returns them.
-func (c *core) fetchHashes(refs []ref) {
-	b := &c.cache
+// entries. The references must be as sortRefs returns them. If capped is true, it stops once it has filled a buffer.
+// It reports whether it has loaded all rows.
+func (c *Cache) fetchHashes(refs []ref, capped bool) (complete bool) {
 	c.makeRoomFor(len(refs), func(i int) int { return int(refs[i].where) })
-	b.keys, b.keyBuf = b.keys[:0], b.keyBuf[:0]
+	c.keys, c.keyBuf = c.keys[:0], c.keyBuf[:0]
 	for _, r := range refs {
-		b.keyBuf = appendPrefix(b.keyBuf, int(r.where)+c.groups.First, r.hash)
-		b.keys = append(b.keys, b.keyBuf[len(b.keyBuf)-prefixBytes:])
+		c.keyBuf = appendPrefix(c.keyBuf, int(r.where)+c.store.groups.First, r.hash)
+		c.keys = append(c.keys, c.keyBuf[len(c.keyBuf)-prefixBytes:])
 	}
-	room := c.fetchRoom()
-	c.endFetch(b.tier.ScanHashes(b.keys, func(i int, key, row []byte) error {
+	room := c.fetchRoom(capped)
+	err := c.tier.ScanHashes(c.keys, func(i int, key, row []byte) error {
 		p, err := c.insertIfAbsent(refs[i], key[prefixBytes:])
 		if p == nil || err != nil {
 			return err
 		}
 		return c.loadEvicted(p, row, &room)
-	}))
-	c.keys = encodedKeys{}
+	})
+	c.store.keys = encodedKeys{}
+	return c.endFetch(err)
 }
 
 // insertIfAbsent creates an entry for an encoded key with the hash of r. It returns nil if the key
 // already has an entry, and pins that entry.
-func (c *core) insertIfAbsent(r ref, key []byte) (entry.Ptr, error) {
-	if err := c.bindKey(key); err != nil {
+func (c *Cache) insertIfAbsent(r ref, key []byte) (entry.Ptr, error) {
+	if err := c.store.bindKey(key); err != nil {
 		return nil, err
 	}
-	if p := c.find(&c.tables[r.where], r.hash, 0); p != nil {
+	if p := c.store.find(&c.store.tables[r.where], r.hash, 0); p != nil {
 		c.pin(p)
 		return nil, nil
 	}
-	p, _ := c.insert(r.hash, 0)
+	p, _ := c.store.insert(r.hash, 0)
 	c.markNew(p)
 	return p, nil
 }
@@ -236,24 +248,23 @@ func (c *core) bindKey(key []byte) error {
 
 // isAbsent reports whether the tier has no row with the hash of r whose timer reference is at the
 // time of r.
-func (c *core) isAbsent(d *domain, r ref) bool {
-	b := &c.cache
+func (c *Cache) isAbsent(d *domain, r ref) bool {
 	if !c.mayBeInTier(r) {
 		return true
 	}
 	absent := true
-	b.keyBuf = appendPrefix(b.keyBuf[:0], int(r.where)+c.groups.First, r.hash)
-	c.panicOnTierError(b.tier.ScanHashes([][]byte{b.keyBuf}, func(_ int, _, row []byte) error {
-		l := &b.rows
-		if err := l.open(c.fields, row); err != nil {
+	c.keyBuf = appendPrefix(c.keyBuf[:0], int(r.where)+c.store.groups.First, r.hash)
+	c.panicOnTierError(c.tier.ScanHashes([][]byte{c.keyBuf}, func(_ int, _, row []byte) error {
+		l := &c.rows
+		if err := l.open(c.store.fields, row); err != nil {
 			return err
 		}
 		for l.left != 0 {
-			i, _, at, err := l.next(c.fields)
+			i, _, at, err := l.next(c.store.fields)
 			if err != nil {
 				return err
 			}
-			if c.fields[i] == d.field && at == r.at {
+			if c.store.fields[i] == d.field && at == r.at {
 				absent = false
 			}
 		}
@@ -275,17 +286,17 @@ func (s *Store[K]) lookupCached(key K, hash uint32) bool {
 }
 
 // tierKeys calls add for the key of each row that has no entry.
-func (c *core) tierKeys(group int, add func(hash uint32, encoded []byte)) {
-	t := &c.tables[group-c.groups.First]
-	c.panicOnTierError(c.cache.tier.Scan(appendPrefix(nil, group, 0)[:groupBytes], func(key, _ []byte) error {
+func (c *Cache) tierKeys(group int, add func(hash uint32, encoded []byte)) {
+	t := &c.store.tables[group-c.store.groups.First]
+	c.panicOnTierError(c.tier.Scan(appendPrefix(nil, group, 0)[:groupBytes], func(key, _ []byte) error {
 		hash := binary.BigEndian.Uint32(key[groupBytes:])
-		if err := c.bindKey(key[prefixBytes:]); err != nil {
+		if err := c.store.bindKey(key[prefixBytes:]); err != nil {
 			return err
 		}
-		if c.find(t, hash, 0) == nil {
+		if c.store.find(t, hash, 0) == nil {
 			add(hash, key[prefixBytes:])
 		}
 		return nil
 	}))
-	c.keys = encodedKeys{}
+	c.store.keys = encodedKeys{}
 }

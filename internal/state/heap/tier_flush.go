@@ -80,33 +80,32 @@ func (s *dirtyFlush) skip() {
 
 // startFlush returns the flush of a new snapshot, or nil if the snapshot is written from the tables
 // alone.
-func (c *core) startFlush() *dirtyFlush {
-	b := &c.cache
-	partial := b.alwaysFlush && !c.delta.on || b.spill.Used()
-	for i := range b.groups {
-		partial = partial || b.groups[i].partial
+func (c *Cache) startFlush() *dirtyFlush {
+	partial := c.alwaysFlush && !c.store.delta.on || c.spill.Used()
+	for i := range c.groups {
+		partial = partial || c.groups[i].partial
 	}
 	if !partial {
 		return nil
 	}
-	c.stopDeltas()
-	b.written = true
-	if last := b.lastFlush; last != nil && last.isDone() && !last.skipped {
+	c.store.stopDeltas()
+	c.written = true
+	if last := c.lastFlush; last != nil && last.isDone() && !last.skipped {
 		last.prev = nil // earlier flushes are no longer needed
 	}
-	b.lastFlush = &dirtyFlush{done: make(chan struct{}), prev: b.lastFlush, flushed: b.flushed}
-	return b.lastFlush
+	c.lastFlush = &dirtyFlush{done: make(chan struct{}), prev: c.lastFlush, flushed: c.flushed}
+	return c.lastFlush
 }
 
 // awaitFlush blocks until dirty entries may be evicted again.
-func (c *core) awaitFlush() {
-	c.cache.lastFlush.wait()
-	c.reclaim()
+func (c *Cache) awaitFlush() {
+	c.lastFlush.wait()
+	c.store.reclaim()
 }
 
 // recordFlush records, on the stage's goroutine, that the flush of f is done.
-func (c *core) recordFlush(f *Frozen) {
-	c.cache.flushed = max(c.cache.flushed, f.flush.flushed)
+func (c *Cache) recordFlush(f *Frozen) {
+	c.flushed = max(c.flushed, f.flush.flushed)
 }
 
 // isFlushed reports whether the snapshot's flush has run, so that it no longer reads the tables.
@@ -158,7 +157,7 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 	}
 	changes, err := c.cache.tier.Load()
 	if err != nil {
-		return c.tierError(err)
+		return c.cache.tierError(err)
 	}
 	if f.scratch == nil {
 		f.scratch = newScratch()
@@ -175,7 +174,7 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 		}
 	}
 	if err := changes.Commit(); err != nil {
-		return c.tierError(err)
+		return c.cache.tierError(err)
 	}
 	for _, w := range f.flush.written {
 		c.cache.large.set(w.key, w.row)
@@ -187,7 +186,7 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 		f.flush.snap, err = c.cache.tier.Snapshot()
 	}
 	if err != nil {
-		return c.tierError(err)
+		return c.cache.tierError(err)
 	}
 	return nil
 }
@@ -225,8 +224,8 @@ func (f *Frozen) writeDirtyGroup(i int, tier, overlay Rows, overlayOnly bool) (e
 		if overlay != nil && (hot || overlayOnly) {
 			to, allowed = overlay, overlay
 		}
-		s.data = c.appendRowKey(s.data[:0], i+c.groups.First, e, f.view)
-		if f.largeMaps && c.hasLargeMap(e, f.view) {
+		s.data = c.cache.appendRowKey(s.data[:0], i+c.groups.First, e, f.view)
+		if f.largeMaps && c.cache.hasLargeMap(e, f.view) {
 			if err := f.writeLarge(s.data, e, tier, allowed); err != nil {
 				return fmt.Errorf("snapshot of operator %q, key group %d: %w", c.operator, i+c.groups.First, err)
 			}
@@ -235,13 +234,13 @@ func (f *Frozen) writeDirtyGroup(i int, tier, overlay Rows, overlayOnly bool) (e
 		if *entry.Bits(e)&entry.Present == 0 {
 			err = to.Delete(s.data)
 		} else {
-			if s.value, err = c.appendRow(s.value[:0], e, f.view); err != nil {
+			if s.value, err = c.cache.appendRow(s.value[:0], e, f.view); err != nil {
 				return fmt.Errorf("snapshot of operator %q, key group %d: %w", c.operator, i+c.groups.First, err)
 			}
 			err = to.Put(s.data, s.value)
 		}
 		if err != nil {
-			return c.tierError(err)
+			return c.cache.tierError(err)
 		}
 	}
 	return nil

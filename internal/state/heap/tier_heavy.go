@@ -24,7 +24,6 @@ func (k *heavyKey) noteLoaded(p entry.Ptr, rowBytes int) {
 func (k *heavyKey) noteRecords(n int) { k.records = max(k.records-n, 0) }
 
 // isHeavy reports whether an entry must stay because it has the heavy key.
-func (c *core) isHeavy(p entry.Ptr) bool {
-	b := &c.cache
-	return b.heavy.records > 0 && b.heavy.hash == *entry.Hash(p) && !b.share.IsNone()
+func (c *Cache) isHeavy(p entry.Ptr) bool {
+	return c.heavy.records > 0 && c.heavy.hash == *entry.Hash(p) && !c.share.IsNone()
 }

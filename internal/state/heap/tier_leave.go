@@ -52,31 +52,31 @@ func (s *survey) add(row []byte, bytes int) bool {
 
 // IsSurveyDue counts input records, and reports whether LeaveTier should be called. No batch may be bound, and the
 // store must have a tier.
-func (c *core) IsSurveyDue(records int) bool {
-	l := &c.cache.leaving
-	if !l.allowed || c.CanKeepByTime() {
+func (c *Cache) IsSurveyDue(records int) bool {
+	l := &c.leaving
+	if !l.allowed || c.store.CanKeepByTime() {
 		return false
 	}
 	l.wait -= int64(records)
 	if l.wait > 0 {
 		return false
 	}
-	c.Release()
-	return len(c.pending) == 0 && c.holders.Load() <= 1 // Otherwise a snapshot still reads the tier.
+	c.store.Release()
+	return len(c.store.pending) == 0 && c.store.holders.Load() <= 1 // Otherwise a snapshot still reads the tier.
 }
 
 // LeaveTier moves all state from the tier to memory if a survey finds that it fits. It reports whether it has.
 // It must directly follow a call of IsSurveyDue that has returned true.
-func (c *core) LeaveTier() bool {
-	b, l := &c.cache, &c.cache.leaving
-	s := survey{absent: make([]uint32, len(c.tables))}
+func (c *Cache) LeaveTier() bool {
+	l := &c.leaving
+	s := survey{absent: make([]uint32, len(c.store.tables))}
 	fits, err := c.survey(&s)
 	l.wait = max(s.cost*recordsPerSurveyedRow, minLeaveWait)
 	if fits && err == nil {
 		err = c.loadAll(s.absent)
 	}
-	c.keys = encodedKeys{}
-	c.panicOnTierError(cmp.Or(err, b.tier.Elements().Idle()))
+	c.store.keys = encodedKeys{}
+	c.panicOnTierError(cmp.Or(err, c.tier.Elements().Idle()))
 	if fits {
 		c.forgetTier()
 		c.compactTables()
@@ -88,15 +88,15 @@ func (c *core) LeaveTier() bool {
 // survey reports whether the state fits. It gives up when the tables so far have twice their part of the memory, so a
 // state far above the limit costs little: with 64 tables, the rows of 1/32 of the limit. Each survey begins with
 // another table, because one large key would otherwise end them all.
-func (c *core) survey(s *survey) (fits bool, err error) {
-	b, n := &c.cache, int64(len(c.tables))
+func (c *Cache) survey(s *survey) (fits bool, err error) {
+	n := int64(len(c.store.tables))
 	c.charge()
-	limit := (int64(c.arenaLimit())+c.usage.arrays)/2 - int64(c.arena.Live())
-	first := b.leaving.first
-	b.leaving.first = (first + 1) % len(c.tables)
+	limit := (int64(c.arenaLimit())+c.store.usage.arrays)/2 - int64(c.store.arena.Live())
+	first := c.leaving.first
+	c.leaving.first = (first + 1) % len(c.store.tables)
 	for i := range n {
 		s.limit = min(limit, 2*limit*(i+1)/n)
-		if err := c.surveyTable(s, (first+int(i))%len(c.tables)); err != nil || s.bytes > s.limit {
+		if err := c.surveyTable(s, (first+int(i))%len(c.store.tables)); err != nil || s.bytes > s.limit {
 			return false, err
 		}
 	}
@@ -104,15 +104,15 @@ func (c *core) survey(s *survey) (fits bool, err error) {
 }
 
 // surveyTable adds the entries, the other rows and the spilled collections of a key group.
-func (c *core) surveyTable(s *survey, g int) error {
-	b, t := &c.cache, &c.tables[g]
-	entryBytes := 2 * int(c.size) // A table is about half full.
+func (c *Cache) surveyTable(s *survey, g int) error {
+	t := &c.store.tables[g]
+	entryBytes := 2 * int(c.store.size) // A table is about half full.
 	for pos := range t.positions() {
-		if bits := *entry.Bits(c.at(t, pos)); bits&entry.Used != 0 && bits&entry.Present != 0 {
+		if bits := *entry.Bits(c.store.at(t, pos)); bits&entry.Used != 0 && bits&entry.Present != 0 {
 			s.add(nil, entryBytes)
 		}
 	}
-	if b.groups[g].partial && s.bytes <= s.limit {
+	if c.groups[g].partial && s.bytes <= s.limit {
 		err := c.scanGroup(g, func(_ int, key, row []byte) error {
 			cached, err := c.hasEntry(key)
 			bytes := 0
@@ -129,29 +129,28 @@ func (c *core) surveyTable(s *survey, g int) error {
 			return err
 		}
 	}
-	if !b.spill.Used() || s.bytes > s.limit {
+	if !c.spill.Used() || s.bytes > s.limit {
 		return nil
 	}
-	return b.spill.EachRow(g+c.groups.First, func(key, row []byte) bool { return s.add(row, len(key)+len(row)) })
+	return c.spill.EachRow(g+c.store.groups.First, func(key, row []byte) bool { return s.add(row, len(key)+len(row)) })
 }
 
 // loadAll loads the rows that have no entry, and then the elements of all spilled collections.
-func (c *core) loadAll(absent []uint32) error {
-	b := &c.cache
-	c.readTime()
-	for g := range c.tables {
-		t := &c.tables[g]
+func (c *Cache) loadAll(absent []uint32) error {
+	c.store.readTime()
+	for g := range c.store.tables {
+		t := &c.store.tables[g]
 		if absent[g] > 0 {
 			if t.used+absent[g] > t.limit { // Keys that arrive in hash order would cluster in a table that grows.
-				c.grow(g, absent[g])
+				c.store.grow(g, absent[g])
 			}
 			if err := c.scanGroup(g, c.loadAbsentRow); err != nil {
 				return err
 			}
 		}
-		for pos := uint32(0); b.spill.Used() && pos < t.positions(); pos++ {
-			if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
-				if err := b.spill.Recall(p, c.cur.Now); err != nil {
+		for pos := uint32(0); c.spill.Used() && pos < t.positions(); pos++ {
+			if p := c.store.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
+				if err := c.spill.Recall(p, c.store.cur.Now); err != nil {
 					return err
 				}
 			}
@@ -160,7 +159,7 @@ func (c *core) loadAll(absent []uint32) error {
 	return nil
 }
 
-func (c *core) loadAbsentRow(g int, key, row []byte) error {
+func (c *Cache) loadAbsentRow(g int, key, row []byte) error {
 	p, err := c.insertIfAbsent(ref{hash: binary.BigEndian.Uint32(key[groupBytes:]), where: uint32(g)}, key[prefixBytes:])
 	if p == nil || err != nil {
 		return err
@@ -170,45 +169,44 @@ func (c *core) loadAbsentRow(g int, key, row []byte) error {
 
 // forgetTier replaces the tier with an empty one, and resets everything that describes its rows. All entries become
 // dirty, and the next snapshot is the base of a chain.
-func (c *core) forgetTier() {
-	b := &c.cache
-	old := b.tier
-	b.tier = old.Successor()
+func (c *Cache) forgetTier() {
+	old := c.tier
+	c.tier = old.Successor()
 	old.Close()
-	if b.spill != nil {
-		b.spill.Reset(b.tier.Elements())
+	if c.spill != nil {
+		c.spill.Reset(c.tier.Elements())
 	}
-	b.written, b.measured = false, false
-	b.flushed, b.lastFlush = 0, nil
-	b.large.rows = nil
-	for _, s := range c.sweeps {
+	c.written, c.measured = false, false
+	c.flushed, c.lastFlush = 0, nil
+	c.large.rows = nil
+	for _, s := range c.store.sweeps {
 		s.tier = tierSweep{}
 	}
-	b.stored.init(nil)
-	b.share.Add(-b.evictedTimers.bytes())
-	b.evictedTimers = timerCounts{}
-	clear(b.groups)
-	for g := range c.tables {
-		if a := c.tables[g].array; a != nil {
+	c.stored.init(nil)
+	c.share.Add(-c.evictedTimers.bytes())
+	c.evictedTimers = timerCounts{}
+	clear(c.groups)
+	for g := range c.store.tables {
+		if a := c.store.tables[g].array; a != nil {
 			for page := range a.dirty {
 				a.dirty[page].Store(a.allPositions())
 			}
 		}
 	}
-	c.resumeDeltas()
+	c.store.resumeDeltas()
 }
 
 // compactTables removes the entries that waited for their deletion to be written, and gives each table the size that
 // its keys need.
-func (c *core) compactTables() {
-	for g := range c.tables {
-		t := &c.tables[g]
+func (c *Cache) compactTables() {
+	for g := range c.store.tables {
+		t := &c.store.tables[g]
 		for pos := uint32(0); pos < t.positions(); pos++ {
-			if *entry.Bits(c.at(t, pos))&(entry.Used|entry.Present) == entry.Used {
-				c.empties = append(c.empties, location{g, pos})
+			if *entry.Bits(c.store.at(t, pos))&(entry.Used|entry.Present) == entry.Used {
+				c.store.empties = append(c.store.empties, location{g, pos})
 			}
 		}
-		c.removeEmpties()
-		c.shrinkTable(g)
+		c.store.removeEmpties()
+		c.store.shrinkTable(g)
 	}
 }

@@ -17,38 +17,38 @@ const minBulkLoad = 16 << 20
 //
 // No key of s may have state in the store, and each must have an event timer. While the Part of the timers
 // visits a key, the other parts must apply to that key too. After an error the store is unusable.
-func (c *core) LoadByTime(ctx context.Context, s FrozenByTime) error {
+func (c *Cache) LoadByTime(ctx context.Context, s FrozenByTime) error {
 	defer s.Release()
-	c.Release()
-	c.cache.lastFlush.wait()
-	for group := c.groups.First; group <= c.groups.Last; group++ {
-		if err := s.BeginGroup(group, c.arena.View()); err != nil {
+	c.store.Release()
+	c.lastFlush.wait()
+	for group := c.store.groups.First; group <= c.store.groups.Last; group++ {
+		if err := s.BeginGroup(group, c.store.arena.View()); err != nil {
 			return err
 		}
-		if c.load.rows != nil {
-			c.continueRows(group)
-		} else if err := c.beginRows(group); err != nil {
+		if c.store.load.rows != nil {
+			c.store.continueRows(group)
+		} else if err := c.store.beginRows(group); err != nil {
 			return err
 		}
 		if err := c.loadParts(ctx, s); err != nil {
 			return err
 		}
-		end := c.endKey
-		if c.load.bytes >= minBulkLoad || group == c.groups.Last {
-			end = c.EndGroup
+		end := c.store.endKey
+		if c.store.load.bytes >= minBulkLoad || group == c.store.groups.Last {
+			end = c.store.EndGroup
 		}
 		if err := end(); err != nil {
 			return err
 		}
 	}
-	c.keys = encodedKeys{}
+	c.store.keys = encodedKeys{}
 	return nil
 }
 
 // loadParts restores the values of the current key group of s.
-func (c *core) loadParts(ctx context.Context, s FrozenByTime) error {
+func (c *Cache) loadParts(ctx context.Context, s FrozenByTime) error {
 	var loaders []func(key []byte) error
-	for _, f := range c.fields {
+	for _, f := range c.store.fields {
 		if part := s.Part(f); part.Keys != nil {
 			loaders = append(loaders, c.loaderOf(f, part))
 		}
@@ -56,8 +56,8 @@ func (c *core) loadParts(ctx context.Context, s FrozenByTime) error {
 	if len(loaders) == 0 {
 		return nil
 	}
-	timers := slices.IndexFunc(c.fields, func(f *entry.Field) bool { return f.Kind == entry.EventTimers })
-	return s.Part(c.fields[timers]).Keys(func(k Key) error {
+	timers := slices.IndexFunc(c.store.fields, func(f *entry.Field) bool { return f.Kind == entry.EventTimers })
+	return s.Part(c.store.fields[timers]).Keys(func(k Key) error {
 		for _, load := range loaders {
 			if err := load(k.Encoded); err != nil {
 				return err
@@ -68,11 +68,11 @@ func (c *core) loadParts(ctx context.Context, s FrozenByTime) error {
 }
 
 // loaderOf returns the function that restores the value of a part's current key, if it has one.
-func (c *core) loaderOf(f *entry.Field, part Part) func(key []byte) error {
+func (c *Cache) loaderOf(f *entry.Field, part Part) func(key []byte) error {
 	var unchanged converter
 	var pieces snapshot.PieceWriter
 	var current, value []byte
-	restore := func(value []byte) error { return c.restoreValue(f, &unchanged, current, value) }
+	restore := func(value []byte) error { return c.store.restoreValue(f, &unchanged, current, value) }
 	return func(key []byte) error {
 		current = key
 		if part.Write == nil {

@@ -84,9 +84,9 @@ type writtenRow struct {
 }
 
 // hasLargeMap reports whether an entry has a large map.
-func (c *core) hasLargeMap(p entry.Ptr, v memory.View) bool {
+func (c *Cache) hasLargeMap(p entry.Ptr, v memory.View) bool {
 	const never = 1<<32 - 1
-	for _, f := range c.maps {
+	for _, f := range c.store.maps {
 		if _, total := f.Changes(p, v, never); total > 0 {
 			return true
 		}
@@ -95,21 +95,21 @@ func (c *core) hasLargeMap(p entry.Ptr, v memory.View) bool {
 }
 
 // noteLoaded remembers the row from which an entry was just loaded, if patches may follow it.
-func (c *core) noteLoaded(p entry.Ptr, base, size int) {
-	if v := c.arena.View(); base >= minPatchedRow && c.hasLargeMap(p, v) {
-		key := c.appendRowKey(nil, keygroup.Group(*entry.Hash(p), c.max), p, v)
-		c.cache.large.set(key, largeRow{since: c.seq, base: base, patches: size - base})
+func (c *Cache) noteLoaded(p entry.Ptr, base, size int) {
+	if v := c.store.arena.View(); base >= minPatchedRow && c.hasLargeMap(p, v) {
+		key := c.appendRowKey(nil, keygroup.Group(*entry.Hash(p), c.store.max), p, v)
+		c.large.set(key, largeRow{since: c.store.seq, base: base, patches: size - base})
 	}
 }
 
 // appendPatch appends the patch that brings the row r up to date. It appends nothing if the entry
 // must be written whole.
-func (c *core) appendPatch(dst []byte, p entry.Ptr, v memory.View, r largeRow) ([]byte, error) {
+func (c *Cache) appendPatch(dst []byte, p entry.Ptr, v memory.View, r largeRow) ([]byte, error) {
 	if r.base == 0 {
 		return dst, nil
 	}
 	var patched uint32
-	for _, f := range c.maps {
+	for _, f := range c.store.maps {
 		if f.CanPatch(p, v, r.since) {
 			patched |= f.Bit
 		}
@@ -134,7 +134,7 @@ func (c *core) appendPatch(dst []byte, p entry.Ptr, v memory.View, r largeRow) (
 func (f *Frozen) writeLarge(key []byte, e entry.Ptr, tier, overlay Rows) (err error) {
 	c, s := f.core, f.scratch
 	r, to := c.cache.large.get(key), tier
-	if s.value, err = c.appendPatch(s.value[:0], e, f.view, r); err != nil {
+	if s.value, err = c.cache.appendPatch(s.value[:0], e, f.view, r); err != nil {
 		return err
 	}
 	switch n := len(s.value); {
@@ -143,7 +143,7 @@ func (f *Frozen) writeLarge(key []byte, e entry.Ptr, tier, overlay Rows) (err er
 	case n > 0:
 		r = largeRow{since: f.seq, base: r.base, patches: r.patches + n}
 	default:
-		if s.value, err = c.appendRow(s.value, e, f.view); err != nil {
+		if s.value, err = c.cache.appendRow(s.value, e, f.view); err != nil {
 			return err
 		}
 		n, r = len(s.value), largeRow{}
@@ -155,7 +155,7 @@ func (f *Frozen) writeLarge(key []byte, e entry.Ptr, tier, overlay Rows) (err er
 	}
 	f.flush.written = append(f.flush.written, writtenRow{append([]byte(nil), key...), r})
 	if err := to.Put(key, s.value); err != nil {
-		return c.tierError(err)
+		return c.cache.tierError(err)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (a *readAhead) pass(due []ref) {
 
 // loadAhead continues or renews the plan. absent is the number of due references that have needed a read.
 // It reports whether entries may have moved.
-func (c *core) loadAhead(d *domain, absent int) bool {
+func (c *Cache) loadAhead(d *domain, absent int) bool {
 	a := &d.ahead
 	switch {
 	case a.next < len(a.refs):
@@ -83,21 +83,21 @@ func (c *core) loadAhead(d *domain, absent int) bool {
 	if len(step) == 0 {
 		return false
 	}
-	if !c.fetchCapped(step) {
+	if !c.fetchHashes(step, true) {
 		a.next = len(a.refs) // The rows are larger than the plan has assumed.
 	}
 	return true
 }
 
 // withinTables removes the sorted references for which a table would have to grow beyond the share.
-func (c *core) withinTables(refs []ref) []ref {
+func (c *Cache) withinTables(refs []ref) []ref {
 	kept := refs[:0]
 	for len(refs) > 0 {
 		n := 1
 		for n < len(refs) && refs[n].where == refs[0].where {
 			n++
 		}
-		t, room := &c.tables[refs[0].where], n
+		t, room := &c.store.tables[refs[0].where], n
 		if !c.mayGrow(int(refs[0].where), uint32(n)) {
 			room = min(n, int(t.limit/2))
 		}
@@ -107,7 +107,7 @@ func (c *core) withinTables(refs []ref) []ref {
 }
 
 // planAhead selects the next references whose keys may be on disk.
-func (c *core) planAhead(d *domain) {
+func (c *Cache) planAhead(d *domain) {
 	a := &d.ahead
 	if a.missed > a.keys/2 {
 		a.backoff = min(a.backoff+1, maxBackoff)
@@ -117,7 +117,7 @@ func (c *core) planAhead(d *domain) {
 	most := c.aheadLimit() >> a.backoff
 	*a = readAhead{refs: a.refs[:0], backoff: a.backoff}
 	if n := most * refsPerKey; n > cap(a.refs) {
-		c.cache.share.Add(int64((n - cap(a.refs)) * refBytes))
+		c.share.Add(int64((n - cap(a.refs)) * refBytes))
 		a.refs = make([]ref, 0, n)
 	}
 	c.collectAhead(d, most)
@@ -127,7 +127,7 @@ func (c *core) planAhead(d *domain) {
 
 // collectAhead adds the references of the next keys to the plan, slot by slot. Cached keys count too, because
 // they must stay in the cache.
-func (c *core) collectAhead(d *domain, most int) {
+func (c *Cache) collectAhead(d *domain, most int) {
 	a, inspected := &d.ahead, 0
 	for level, s := range d.wheel.upcoming {
 		before, room, whole := *a, most*refsPerKey, true
@@ -141,7 +141,7 @@ func (c *core) collectAhead(d *domain, most int) {
 				break
 			}
 			a.cover(r.at)
-			if c.mayBeInTier(r) || c.lookup(d, r, c.start(r)) != nil {
+			if c.mayBeInTier(r) || c.store.lookup(d, r, c.store.start(r)) != nil {
 				a.refs = append(a.refs, r)
 			}
 		}
@@ -156,9 +156,9 @@ func (c *core) collectAhead(d *domain, most int) {
 }
 
 // isPlanned reports whether a plan relies on an entry to stay in the cache.
-func (c *core) isPlanned(p entry.Ptr) bool {
-	for i := range c.domains {
-		if d := &c.domains[i]; d.ahead.left > 0 && d.field.Has(p) && (*timers)(d.field.At(p)).ref < d.ahead.through {
+func (c *Cache) isPlanned(p entry.Ptr) bool {
+	for i := range c.store.domains {
+		if d := &c.store.domains[i]; d.ahead.left > 0 && d.field.Has(p) && (*timers)(d.field.At(p)).ref < d.ahead.through {
 			return true
 		}
 	}
@@ -176,11 +176,10 @@ func (a *readAhead) cover(at int64) {
 }
 
 // aheadLimit returns the number of keys that a plan may cover.
-func (c *core) aheadLimit() int {
-	b := &c.cache
-	entries := max(b.share.Room(), 0) / int64(3*int(c.size)+b.rowBytes)
-	for g := range c.tables {
-		entries += int64(c.tables[g].limit)
+func (c *Cache) aheadLimit() int {
+	entries := max(c.share.Room(), 0) / int64(3*int(c.store.size)+c.rowBytes)
+	for g := range c.store.tables {
+		entries += int64(c.store.tables[g].limit)
 	}
-	return int(min(entries, int64(c.arenaLimit()/max(b.rowBytes, 1)), maxAhead*aheadShare) / aheadShare)
+	return int(min(entries, int64(c.arenaLimit()/max(c.rowBytes, 1)), maxAhead*aheadShare) / aheadShare)
 }

@@ -5,42 +5,42 @@ import "github.com/weirstream/weir/internal/state/entry"
 // A store may take memory that no other store needs yet. This file returns that memory when the budget recalls it.
 
 // OnRecall is memory.Share.OnRecall. The store must have a tier.
-func (c *core) OnRecall(recall func()) { c.cache.share.OnRecall(recall) }
+func (c *Cache) OnRecall(recall func()) { c.share.OnRecall(recall) }
 
 // ReturnMemory ends the current batch and, while the budget is overdrawn, shrinks the store towards an even part
 // of it. It does nothing while a snapshot holds the memory, so the budget repeats its recall. The store must
 // have a tier.
-func (c *core) ReturnMemory() {
-	c.Release()
-	if len(c.pending) > 0 {
+func (c *Cache) ReturnMemory() {
+	c.store.Release()
+	if len(c.store.pending) > 0 {
 		return
 	}
-	b, before := &c.cache, c.Footprint()
-	b.spared = entry.Displaced // An advance may be in progress; see endAdvance.
+	before := c.store.Footprint()
+	c.spared = entry.Displaced // An advance may be in progress; see endAdvance.
 	c.charge()
 	c.shrinkTables()
 	c.trim()
 	c.vacateArena()
-	b.spared = 0
+	c.spared = 0
 	c.charge()
-	b.share.Answered()
-	if c.Footprint() < before {
-		c.pool.Trim()
+	c.share.Answered()
+	if c.store.Footprint() < before {
+		c.store.pool.Trim()
 	}
 }
 
 // tableLimit returns the bytes that the tables may keep: an even part of the budget, without the smallest arena.
-func (c *core) tableLimit() int64 {
-	guaranteed := c.cache.share.Guaranteed()
-	return 2*guaranteed - min(c.cache.arena, minArena, guaranteed)
+func (c *Cache) tableLimit() int64 {
+	guaranteed := c.share.Guaranteed()
+	return 2*guaranteed - min(c.arena, minArena, guaranteed)
 }
 
 // shrinkTables halves the largest table until the budget is balanced or the tables are within their limit.
-func (c *core) shrinkTables() {
-	for share := c.cache.share; share.Room() < 0 && c.usage.arrays > c.tableLimit(); c.charge() {
+func (c *Cache) shrinkTables() {
+	for share := c.share; share.Room() < 0 && c.store.usage.arrays > c.tableLimit(); c.charge() {
 		largest := 0
-		for g := range c.tables {
-			if c.tables[g].size > c.tables[largest].size {
+		for g := range c.store.tables {
+			if c.store.tables[g].size > c.store.tables[largest].size {
 				largest = g
 			}
 		}
@@ -52,31 +52,31 @@ func (c *core) shrinkTables() {
 
 // halve moves the entries of a key group to a table of half the size, and evicts those that do not fit. It
 // reports whether that was possible.
-func (c *core) halve(g int) bool {
-	b, t := &c.cache, &c.tables[g]
+func (c *Cache) halve(g int) bool {
+	t := &c.store.tables[g]
 	size := t.size / 2
 	if size < minPositions {
 		return false
 	}
-	if t.used > c.limit(size) {
-		c.stopDeltas()
-		b.batch += batchStep // the last batch is over
-		c.thin(g, c.limit(size))
+	if t.used > c.store.limit(size) {
+		c.store.stopDeltas()
+		c.batch += batchStep // the last batch is over
+		c.thin(g, c.store.limit(size))
 	}
-	if t.used > c.limit(size) {
+	if t.used > c.store.limit(size) {
 		return false
 	}
-	c.removeEmpties() // Evictions have listed positions of the large table.
-	c.resize(g, size)
+	c.store.removeEmpties() // Evictions have listed positions of the large table.
+	c.store.resize(g, size)
 	return true
 }
 
 // thin evicts entries until at most keep are left, evenly from all parts of a table. The hand empties whole
 // pages instead, and the entries of the other pages would cluster in a smaller table.
-func (c *core) thin(g int, keep uint32) {
-	t := &c.tables[g]
+func (c *Cache) thin(g int, keep uint32) {
+	t := &c.store.tables[g]
 	for pos, kept := uint32(0), uint64(0); pos < t.size; {
-		if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
+		if p := c.store.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
 			// One position stays free for the heavy key.
 			if kept >= uint64(pos)*uint64(keep-1)/uint64(t.size) && !c.spillIdle(g, pos, false) && !c.isHeavy(p) {
 				c.evictAt(g, pos)
@@ -91,18 +91,17 @@ func (c *core) thin(g int, keep uint32) {
 
 // vacateArena empties the cache if the arena is far above its limit. Blocks never move, so the few entries
 // that trim leaves would hold most chunks for as long as no input replaces them.
-func (c *core) vacateArena() {
-	b := &c.cache
-	b.vacated = min(b.vacated, c.arena.Needed())
-	limit := max(c.arenaLimit(), b.vacated)*3/2 + minArena/2
-	if c.arena.Needed() <= limit {
+func (c *Cache) vacateArena() {
+	c.vacated = min(c.vacated, c.store.arena.Needed())
+	limit := max(c.arenaLimit(), c.vacated)*3/2 + minArena/2
+	if c.store.arena.Needed() <= limit {
 		return
 	}
-	c.arena.Compact()
-	if c.arena.Needed() > limit && c.bytesByTime() == 0 { // State by time soon replaces its blocks, or frees them all.
+	c.store.arena.Compact()
+	if c.store.arena.Needed() > limit && c.bytesByTime() == 0 { // State by time soon replaces its blocks, or frees them all.
 		c.evictAll()
-		c.arena.Compact()
-		b.vacated = c.arena.Needed()
+		c.store.arena.Compact()
+		c.vacated = c.store.arena.Needed()
 	}
 	c.trim()
 }

@@ -15,35 +15,34 @@ import (
 const sampleRows = 256
 
 // restoreFromTier initializes the store from the rows of its tier.
-func (c *core) restoreFromTier() error {
-	b := &c.cache
-	b.written, b.flushed, c.seq = true, 1, 1
-	c.readTime()
+func (c *Cache) restoreFromTier() error {
+	c.written, c.flushed, c.store.seq = true, 1, 1
+	c.store.readTime()
 	c.charge()
 	fits, err := c.fitsInMemory()
-	if err == nil && b.spill != nil {
-		err = errors.Join(b.spill.Reopen(), b.spill.Table.Idle())
+	if err == nil && c.spill != nil {
+		err = errors.Join(c.spill.Reopen(), c.spill.Table.Idle())
 	}
-	for g := range c.tables {
+	for g := range c.store.tables {
 		if err != nil {
 			break
 		}
 		c.charge()
-		fits = fits && b.share.Room() >= 0 // Other stores are being restored too.
+		fits = fits && c.share.Room() >= 0 // Other stores are being restored too.
 		switch {
 		case fits:
 			err = c.scanGroup(g, c.loadCleanRow)
-		case c.timed:
+		case c.store.timed:
 			err = c.scanGroup(g, c.indexRowTimers)
 		default:
 			err = c.scanGroup(g, c.markPartial)
 		}
 	}
-	c.keys = encodedKeys{}
+	c.store.keys = encodedKeys{}
 	if err != nil && !errors.Is(err, errStopScan) {
 		return c.tierError(err)
 	}
-	c.removeEmpties()
+	c.store.removeEmpties()
 	c.trim()
 	return nil
 }
@@ -51,9 +50,9 @@ func (c *core) restoreFromTier() error {
 // errStopScan ends a scan early.
 var errStopScan = errors.New("stop the scan")
 
-func (c *core) scanGroup(g int, fn func(g int, key, row []byte) error) error {
-	prefix := appendPrefix(nil, g+c.groups.First, 0)[:groupBytes]
-	err := c.cache.tier.Scan(prefix, func(key, row []byte) error { return fn(g, key, row) })
+func (c *Cache) scanGroup(g int, fn func(g int, key, row []byte) error) error {
+	prefix := appendPrefix(nil, g+c.store.groups.First, 0)[:groupBytes]
+	err := c.tier.Scan(prefix, func(key, row []byte) error { return fn(g, key, row) })
 	if errors.Is(err, errStopScan) {
 		return nil
 	}
@@ -61,13 +60,13 @@ func (c *core) scanGroup(g int, fn func(g int, key, row []byte) error) error {
 }
 
 // fitsInMemory estimates whether all rows fit in memory.
-func (c *core) fitsInMemory() (bool, error) {
-	total, err := c.cache.tier.Size(nil)
+func (c *Cache) fitsInMemory() (bool, error) {
+	total, err := c.tier.Size(nil)
 	if err != nil {
 		return false, err
 	}
 	n, size := int64(0), int64(0)
-	err = c.cache.tier.Walk(nil, func(key, row []byte) (bool, error) {
+	err = c.tier.Walk(nil, func(key, row []byte) (bool, error) {
 		n++
 		size += int64(len(key) + len(row))
 		return n < sampleRows, nil
@@ -76,51 +75,51 @@ func (c *core) fitsInMemory() (bool, error) {
 		return true, err
 	}
 	rows := uint32(min(max(total*n/size, n), 1<<30))
-	return c.cache.share.Fits(c.bytesOf(2*rows) + max(total, size)), nil
+	return c.share.Fits(c.store.bytesOf(2*rows) + max(total, size)), nil
 }
 
 // loadCleanRow loads a row as a clean entry.
-func (c *core) loadCleanRow(g int, key, row []byte) error {
-	if err := c.bindKey(key[prefixBytes:]); err != nil {
+func (c *Cache) loadCleanRow(g int, key, row []byte) error {
+	if err := c.store.bindKey(key[prefixBytes:]); err != nil {
 		return err
 	}
-	p, _ := c.insert(binary.BigEndian.Uint32(key[groupBytes:]), 0)
-	*c.metaOf(p) = entryMeta{seq: 0, use: c.cache.batch}
+	p, _ := c.store.insert(binary.BigEndian.Uint32(key[groupBytes:]), 0)
+	*c.store.metaOf(p) = entryMeta{seq: 0, use: c.batch}
 	if err := c.loadRow(p, row); err != nil {
 		return err
 	}
-	for i := range c.domains {
-		d := &c.domains[i]
+	for i := range c.store.domains {
+		d := &c.store.domains[i]
 		if d.field == nil || !d.field.Has(p) {
 			continue
 		}
 		d.live++
 		if *entry.Bits(p)&entry.Displaced == 0 { // loadRow has already added the reference of a displaced entry
-			d.wheel.add(c.refTo((*timers)(d.field.At(p)).ref, p))
+			d.wheel.add(c.store.refTo((*timers)(d.field.At(p)).ref, p))
 		}
 	}
 	if *entry.Bits(p)&entry.Present == 0 {
-		c.markChanged(p)
-		c.empties = append(c.empties, c.locationOf(p))
-		c.removeEmpties() // now, because a table that grows moves its entries
+		c.store.markChanged(p)
+		c.store.empties = append(c.store.empties, c.store.locationOf(p))
+		c.store.removeEmpties() // now, because a table that grows moves its entries
 	}
 	return nil
 }
 
 // indexRowTimers adds the timer references of a row that stays on disk.
-func (c *core) indexRowTimers(g int, key, row []byte) error {
-	c.cache.groups[g].partial = true
-	r := &c.cache.rows
-	if err := r.open(c.fields, row); err != nil {
+func (c *Cache) indexRowTimers(g int, key, row []byte) error {
+	c.groups[g].partial = true
+	r := &c.rows
+	if err := r.open(c.store.fields, row); err != nil {
 		return err
 	}
 	for r.left != 0 {
-		i, _, at, err := r.next(c.fields)
+		i, _, at, err := r.next(c.store.fields)
 		if err != nil {
 			return err
 		}
-		if k, ok := domainOf(c.fields[i].Kind); ok {
-			d := &c.domains[k]
+		if k, ok := domainOf(c.store.fields[i].Kind); ok {
+			d := &c.store.domains[k]
 			d.live++
 			hash := binary.BigEndian.Uint32(key[groupBytes:])
 			d.wheel.add(ref{at, hash, uint32(g)})
@@ -131,7 +130,7 @@ func (c *core) indexRowTimers(g int, key, row []byte) error {
 }
 
 // markPartial records that the key group has rows and stops the scan.
-func (c *core) markPartial(g int, _, _ []byte) error {
-	c.cache.groups[g].partial = true
+func (c *Cache) markPartial(g int, _, _ []byte) error {
+	c.groups[g].partial = true
 	return errStopScan
 }

@@ -36,7 +36,7 @@ func (c *core) bufferSection(group int, st snapshot.State, count int, data []byt
 	if err != nil {
 		return err
 	}
-	b := &c.cache
+	b := c.cache
 	if len(b.restoring) > 0 && b.group != group {
 		if err := c.restoreGroup(); err != nil {
 			return err
@@ -52,7 +52,7 @@ func (c *core) bufferSection(group int, st snapshot.State, count int, data []byt
 
 // restoreGroup restores the buffered sections.
 func (c *core) restoreGroup() error {
-	b := &c.cache
+	b := c.cache
 	if len(b.restoring) == 0 {
 		return nil
 	}
@@ -69,13 +69,13 @@ func (c *core) restoreGroup() error {
 	err := restore()
 	clear(b.restoring)
 	b.restoring = b.restoring[:0]
-	c.trim()
+	c.cache.trim()
 	return err
 }
 
 // admitGroup records the restore of a key group, and reports whether the key group fits in memory.
 func (c *core) admitGroup(g, keys int, size int64) bool {
-	b := &c.cache
+	b := c.cache
 	b.restored[g] = true
 	// Tables rarely shrink, so leave room for the key groups that have no table yet. Each has about
 	// as many keys as this group.
@@ -106,7 +106,7 @@ func (c *core) restoreRows() error {
 
 // mergeSections restores the sections key by key, and ends their key group.
 func (c *core) mergeSections() error {
-	b := &c.cache
+	b := c.cache
 	for i := range b.restoring {
 		if err := c.advanceSection(&b.restoring[i]); err != nil {
 			return fmt.Errorf("state %q: %w", b.restoring[i].st.Name, err)

@@ -43,36 +43,35 @@ func (t *turnover) miss(keys int) {
 
 // evictRound evicts from all tables that are nearly full, if that is worthwhile. It moves their entries. A full
 // arena starts no round: the smaller cache would cost more reads than the round saves in compactions.
-func (c *core) evictRound() {
-	b := &c.cache
-	if !b.written || b.turnover.missed <= 3*b.turnover.found || b.lastFlush.inProgress() {
+func (c *Cache) evictRound() {
+	if !c.written || c.turnover.missed <= 3*c.turnover.found || c.lastFlush.inProgress() {
 		return
 	}
-	entries := c.Len()
-	if entries < minRoundEntries || c.arena.Live()/entries > maxRoundEntry {
+	entries := c.store.Len()
+	if entries < minRoundEntries || c.store.arena.Live()/entries > maxRoundEntry {
 		return
 	}
-	c.stopDeltas()
+	c.store.stopDeltas()
 	c.commitEvictions()
-	rows := &sortedRows{tier: b.tier, least: c.commitBytes()}
+	rows := &sortedRows{tier: c.tier, least: c.commitBytes()}
 	defer rows.Abort() // An eviction can panic.
-	b.changes = rows
+	c.changes = rows
 	share := uint32(max(roundShare, entries/maxRound))
 	// If the rows of one key group fill a buffer, evictAt commits them, which ends the round.
-	for g := 0; g < len(c.tables) && b.changes == Changes(rows); g++ {
+	for g := 0; g < len(c.store.tables) && c.changes == Changes(rows); g++ {
 		c.evictPart(g, share)
 		if len(rows.data) >= rows.least {
 			c.panicOnTierError(rows.drain())
-			b.changeBytes = 0
+			c.changeBytes = 0
 		}
 	}
 	c.commitEvictions()
 }
 
 // evictPart evicts a table's part of a round.
-func (c *core) evictPart(g int, share uint32) {
-	t := &c.tables[g]
-	if c.cache.groups[g].vacant > t.used/share/evictShare {
+func (c *Cache) evictPart(g int, share uint32) {
+	t := &c.store.tables[g]
+	if c.groups[g].vacant > t.used/share/evictShare {
 		c.dropVacant(g)
 	}
 	if keep := t.limit - t.limit/share; t.used > keep+t.limit/share/evictShare { // Fewer entries are not worth the sample.
@@ -82,8 +81,8 @@ func (c *core) evictPart(g int, share uint32) {
 
 // evictRanked evicts up to n entries of a key group that have the highest ranks. The clock cannot select so many
 // at once: it would pass pages twice, and then take their new entries too.
-func (c *core) evictRanked(g int, n uint32) {
-	t, b := &c.tables[g], &c.cache.groups[g]
+func (c *Cache) evictRanked(g int, n uint32) {
+	t, b := &c.store.tables[g], &c.groups[g]
 	buf := make([]uint64, 0, sampledEntries)
 	ages := c.sampleTable(buf, g, func(p entry.Ptr) uint64 { return c.evictionRank(p, math.MaxUint64) })
 	kept, _ := slices.BinarySearch(ages, 1)
@@ -94,7 +93,7 @@ func (c *core) evictRanked(g int, n uint32) {
 	highest := max(int(uint64(len(ranks))*uint64(n)/uint64(t.used)), len(ranks)/evictShare) + 1
 	least := max(ranks[max(len(ranks)-highest, 0)], 1)
 	for left := t.size; left > 0 && n > 0; {
-		if p := c.at(t, b.cursor); c.evictionRank(p, young) >= least && !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
+		if p := c.store.at(t, b.cursor); c.evictionRank(p, young) >= least && !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
 			c.evictAt(g, b.cursor)
 			n--
 			continue // another entry may have moved here
@@ -105,10 +104,10 @@ func (c *core) evictRanked(g int, n uint32) {
 }
 
 // sampleTable fills buf with a measure of the entries at a key group's cursor, in ascending order.
-func (c *core) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64) []uint64 {
-	t := &c.tables[g]
+func (c *Cache) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64) []uint64 {
+	t := &c.store.tables[g]
 	for i := uint32(0); i < t.size && len(buf) < cap(buf); i++ {
-		if p := c.at(t, t.wrap(c.cache.groups[g].cursor+i)); *entry.Bits(p)&entry.Used != 0 {
+		if p := c.store.at(t, t.wrap(c.groups[g].cursor+i)); *entry.Bits(p)&entry.Used != 0 {
 			buf = append(buf, measure(p))
 		}
 	}
@@ -118,17 +117,17 @@ func (c *core) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64) 
 
 // evictionRank returns 0 if a position has no entry that may be evicted. Otherwise old entries rank highest. But
 // the oldest timers are due first, so once timers load evicted keys, entries older than young rank by their timers.
-func (c *core) evictionRank(p entry.Ptr, young uint64) uint64 {
-	if *entry.Bits(p)&(entry.Used|c.cache.spared) != entry.Used || c.timed && c.isPlanned(p) {
+func (c *Cache) evictionRank(p entry.Ptr, young uint64) uint64 {
+	if *entry.Bits(p)&(entry.Used|c.spared) != entry.Used || c.store.timed && c.isPlanned(p) {
 		return 0
 	}
 	const withTimer, withoutTimer = 1 << 62, 1 << 63
-	age := uint64(c.cache.batch - c.metaOf(p).batch()) // It is 0 for the entries of the current batch.
+	age := uint64(c.batch - c.store.metaOf(p).batch()) // It is 0 for the entries of the current batch.
 	if age <= young {
 		return age
 	}
-	for i := range c.domains {
-		if d := &c.domains[i]; d.ahead.keys > 0 && d.field.Has(p) {
+	for i := range c.store.domains {
+		if d := &c.store.domains[i]; d.ahead.keys > 0 && d.field.Has(p) {
 			return withTimer | bias((*timers)(d.field.At(p)).ref)>>2
 		}
 	}
@@ -136,9 +135,9 @@ func (c *core) evictionRank(p entry.Ptr, young uint64) uint64 {
 }
 
 // changeLimit returns the size at which the uncommitted evictions are committed.
-func (c *core) changeLimit() int {
-	if _, round := c.cache.changes.(*sortedRows); round {
-		return c.BufferBytes()
+func (c *Cache) changeLimit() int {
+	if _, round := c.changes.(*sortedRows); round {
+		return c.bufferBytes()
 	}
 	return c.commitBytes()
 }

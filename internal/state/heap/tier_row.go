@@ -17,16 +17,16 @@ import (
 // (tier_patch.go).
 
 // appendRow appends the row of a non-empty entry.
-func (c *core) appendRow(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
+func (c *Cache) appendRow(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	return c.appendFields(dst, p, v, 0, 0)
 }
 
 // appendFields is appendRow, except that the fields with a bit in patched hold their changes since
 // a snapshot.
-func (c *core) appendFields(dst []byte, p entry.Ptr, v memory.View, patched, since uint32) ([]byte, error) {
+func (c *Cache) appendFields(dst []byte, p entry.Ptr, v memory.View, patched, since uint32) ([]byte, error) {
 	present := *entry.Bits(p) & entry.Present
 	dst = binary.AppendUvarint(dst, uint64(present))
-	for _, f := range c.fields {
+	for _, f := range c.store.fields {
 		if present&f.Bit == 0 {
 			continue
 		}
@@ -151,18 +151,18 @@ func (r *rowParser) cut(f *entry.Field) (value []byte, ref int64, err error) {
 }
 
 // loadRow fills an empty entry from a row.
-func (c *core) loadRow(p entry.Ptr, row []byte) error {
-	r := &c.cache.rows
-	if err := r.open(c.fields, row); err != nil {
+func (c *Cache) loadRow(p entry.Ptr, row []byte) error {
+	r := &c.rows
+	if err := r.open(c.store.fields, row); err != nil {
 		return err
 	}
 	for r.left != 0 {
-		i, value, ref, err := r.next(c.fields)
+		i, value, ref, err := r.next(c.store.fields)
 		if err != nil {
 			return err
 		}
-		f := c.fields[i]
-		if err := f.Load(value, f.TTL, p, c.arena, c.cur.Now); err != nil {
+		f := c.store.fields[i]
+		if err := f.Load(value, f.TTL, p, c.store.arena, c.store.cur.Now); err != nil {
 			return fmt.Errorf("state %q: %w", f.Name, err)
 		}
 		if _, ok := domainOf(f.Kind); ok {
@@ -170,17 +170,17 @@ func (c *core) loadRow(p entry.Ptr, row []byte) error {
 			t.ref, t.indexed = ref, 1
 		}
 	}
-	c.metaOf(p).seq |= inTierBit
-	if c.cur.LargeMaps {
+	c.store.metaOf(p).seq |= inTierBit
+	if c.store.cur.LargeMaps {
 		c.noteLoaded(p, r.base, len(row))
 	}
-	c.cache.noteRow(len(row))
+	c.noteRow(len(row))
 	if len(row) > minSpilledWhole {
-		c.cache.heavy.noteLoaded(p, len(row))
+		c.heavy.noteLoaded(p, len(row))
 		c.spillEntry(p, c.cachedLimit)
 	}
-	if c.timed && *entry.Bits(p)&entry.Displaced != 0 {
-		c.reindex(p)
+	if c.store.timed && *entry.Bits(p)&entry.Displaced != 0 {
+		c.store.reindex(p)
 	}
 	return nil
 }

@@ -35,13 +35,13 @@ func FuzzRow(f *testing.F) {
 		load := func(row []byte) (entry.Ptr, error) {
 			words := make([]uint64, store.core.size/8)
 			p := entry.Ptr(unsafe.Pointer(unsafe.SliceData(words)))
-			return p, store.core.loadRow(p, row)
+			return p, store.core.cache.loadRow(p, row)
 		}
 		p, err := load(row)
 		if err != nil {
 			return
 		}
-		again, err := store.core.appendRow(nil, p, store.core.arena.View())
+		again, err := store.core.cache.appendRow(nil, p, store.core.arena.View())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +49,7 @@ func FuzzRow(f *testing.F) {
 		if err != nil {
 			t.Fatalf("%x was read and written as %x, which is refused: %v", row, again, err)
 		}
-		third, err := store.core.appendRow(nil, q, store.core.arena.View())
+		third, err := store.core.cache.appendRow(nil, q, store.core.arena.View())
 		if err != nil || !bytes.Equal(again, third) {
 			t.Fatalf("%x became %x, error %v", again, third, err)
 		}

@@ -28,19 +28,24 @@ const (
 
 // BufferBytes implements snapshot.Loader.
 func (c *core) BufferBytes() int {
-	if c.cache.tier == nil {
+	if c.cache == nil {
 		return maxBuffer / 2
 	}
-	return int(min(max(c.cache.share.Nominal()/bufferShare, minBuffer), maxBuffer))
+	return c.cache.bufferBytes()
+}
+
+// bufferBytes returns the size that a row, a batch of entries and the buffer of writes may each have.
+func (c *Cache) bufferBytes() int {
+	return int(min(max(c.share.Nominal()/bufferShare, minBuffer), maxBuffer))
 }
 
 // commitBytes returns the size at which writes are committed to the tier. It is a small part of a memtable.
-func (c *core) commitBytes() int { return min(c.BufferBytes()/16, 256<<10) }
+func (c *Cache) commitBytes() int { return min(c.bufferBytes()/16, 256<<10) }
 
 // evictedLimit returns the size above which a collection spills when memory is short.
-func (c *core) evictedLimit(f *entry.Field, _ entry.Ptr) int {
+func (c *Cache) evictedLimit(f *entry.Field, _ entry.Ptr) int {
 	switch {
-	case c.cache.share.IsNone():
+	case c.share.IsNone():
 		return -1
 	case f.Collection.Shape.HasTail():
 		return minSpilledTail
@@ -49,43 +54,43 @@ func (c *core) evictedLimit(f *entry.Field, _ entry.Ptr) int {
 }
 
 // cachedLimit returns the size above which a collection of an entry in use spills.
-func (c *core) cachedLimit(f *entry.Field, p entry.Ptr) int {
+func (c *Cache) cachedLimit(f *entry.Field, p entry.Ptr) int {
 	switch {
 	case c.isOverfull():
 		return c.evictedLimit(f, p)
 	case f.Spilled(p) > 0:
 		return snapshot.PieceBytes
 	case c.writesRows():
-		return c.BufferBytes()
+		return c.bufferBytes()
 	case f.Collection.Shape.HasTail(): // Its block must be able to double.
-		return max((c.arenaLimit()-c.arena.Live())/2, c.BufferBytes())
+		return max((c.arenaLimit()-c.store.arena.Live())/2, c.bufferBytes())
 	}
 	return math.MaxInt
 }
 
 // isOverfull reports whether the arena has outgrown its limit since the last trim.
-func (c *core) isOverfull() bool {
-	return c.cache.share.IsNone() || c.arena.Live() > c.arenaLimit()+c.BufferBytes()
+func (c *Cache) isOverfull() bool {
+	return c.share.IsNone() || c.store.arena.Live() > c.arenaLimit()+c.bufferBytes()
 }
 
 // writesRows reports whether snapshots may write dirty entries as rows.
-func (c *core) writesRows() bool { return c.cache.written || c.cache.alwaysFlush && !c.delta.on }
+func (c *Cache) writesRows() bool { return c.written || c.alwaysFlush && !c.store.delta.on }
 
 // shouldSpill reports whether a field of an entry can spill and is above its limit.
-func (c *core) shouldSpill(f *entry.Field, p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) bool {
+func (c *Cache) shouldSpill(f *entry.Field, p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) bool {
 	if f.Spill == nil || !f.Has(p) || f.Collection.Busy != nil && f.Collection.Busy() {
 		return false
 	}
 	n := limit(f, p)
-	return n < math.MaxInt && f.Exceeds(p, c.arena.View(), n)
+	return n < math.MaxInt && f.Exceeds(p, c.store.arena.View(), n)
 }
 
 // spillEntry spills the collections of an entry that are above their limit, and reports whether there were
 // any. The entry must be preserved.
-func (c *core) spillEntry(p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) (spilled bool) {
-	for _, f := range c.fields {
+func (c *Cache) spillEntry(p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) (spilled bool) {
+	for _, f := range c.store.fields {
 		if c.shouldSpill(f, p, limit) {
-			c.markChanged(p)
+			c.store.markChanged(p)
 			f.Spill.Flush(p)
 			spilled = true
 		}
@@ -95,53 +100,53 @@ func (c *core) spillEntry(p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) 
 
 // finishSpills prepares the spilled collections for a barrier. Before the first snapshot that writes rows,
 // it spills the collections that have grown too large for a row.
-func (c *core) finishSpills() {
-	b := &c.cache
-	if !b.measured && c.writesRows() {
-		b.measured = true
-		for g := range c.tables {
-			for t, pos := &c.tables[g], uint32(0); pos < t.positions(); pos++ {
-				if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
-					c.preserveAt(g, t, pos)
+func (c *Cache) finishSpills() {
+	if c.spill == nil {
+		return
+	}
+	if !c.measured && c.writesRows() {
+		c.measured = true
+		for g := range c.store.tables {
+			for t, pos := &c.store.tables[g], uint32(0); pos < t.positions(); pos++ {
+				if p := c.store.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
+					c.store.preserveAt(g, t, pos)
 					c.spillEntry(p, c.cachedLimit)
 				}
 			}
 		}
 	}
-	if b.spill.Table.Uncommitted() > 0 {
+	if c.spill.Table.Uncommitted() > 0 {
 		c.commitSpills()
 	}
 }
 
 // commitSpills commits the buffered rows of collections, after any flush in progress.
-func (c *core) commitSpills() {
-	c.cache.lastFlush.wait()
-	c.panicOnTierError(c.cache.spill.Table.Commit())
+func (c *Cache) commitSpills() {
+	c.lastFlush.wait()
+	c.panicOnTierError(c.spill.Table.Commit())
 }
 
 // spillHost implements spill.Host.
-type spillHost struct{ *core }
+type spillHost struct{ *Cache }
 
 // Grown measures a collection at random intervals of allocated bytes, because that takes linear time. So
 // the chance that a collection is measured is proportional to its growth.
 func (c spillHost) Grown(f *entry.Field, p entry.Ptr) {
-	b := &c.cache
-	if c.arena.Allocated() < b.nextCheck {
+	if c.store.arena.Allocated() < c.nextCheck {
 		return
 	}
 	if c.shouldSpill(f, p, c.cachedLimit) {
 		f.Spill.Flush(p)
 	}
 	if !c.isOverfull() {
-		b.nextCheck = c.arena.Allocated() + b.random.Uint64()%uint64(2*c.BufferBytes()/sizeChecks)
+		c.nextCheck = c.store.arena.Allocated() + c.random.Uint64()%uint64(2*c.bufferBytes()/sizeChecks)
 	}
 }
 
 func (c spillHost) Wrote() {
-	b := &c.cache
-	c.stopDeltas()
-	b.written = true
-	if n := b.spill.Table.Uncommitted(); n >= c.commitBytes() && (n >= c.BufferBytes() || !b.lastFlush.inProgress()) {
+	c.store.stopDeltas()
+	c.written = true
+	if n := c.spill.Table.Uncommitted(); n >= c.commitBytes() && (n >= c.bufferBytes() || !c.lastFlush.inProgress()) {
 		c.commitSpills()
 	}
 }
@@ -149,14 +154,14 @@ func (c spillHost) Wrote() {
 func (c spillHost) Check(err error) { c.panicOnTierError(err) }
 
 func (c spillHost) AppendOwner(dst []byte, p entry.Ptr) []byte {
-	return c.appendRowKey(dst, keygroup.Group(*entry.Hash(p), c.max), p, c.arena.View())
+	return c.appendRowKey(dst, keygroup.Group(*entry.Hash(p), c.store.max), p, c.store.arena.View())
 }
 
 func (c spillHost) WithOwner(rowKey []byte, fn func(p entry.Ptr)) {
-	c.panicOnTierError(c.bindKey(rowKey[prefixBytes:]))
-	c.bind([]uint32{binary.BigEndian.Uint32(rowKey[groupBytes:])})
-	fn(c.ptrs[0])
-	c.open, c.keys = false, encodedKeys{}
-	c.empties = append(c.empties, c.locationOf(c.ptrs[0]))
-	c.removeEmpties()
+	c.panicOnTierError(c.store.bindKey(rowKey[prefixBytes:]))
+	c.store.bind([]uint32{binary.BigEndian.Uint32(rowKey[groupBytes:])}, bindAll)
+	fn(c.store.ptrs[0])
+	c.store.open, c.store.keys = false, encodedKeys{}
+	c.store.empties = append(c.store.empties, c.store.locationOf(c.store.ptrs[0]))
+	c.store.removeEmpties()
 }

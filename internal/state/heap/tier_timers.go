@@ -36,15 +36,15 @@ func (t *timerCounts) ofTime(at int64) *uint32 {
 }
 
 // mayBeInTier reports whether the row of a reference may be in the tier.
-func (c *core) mayBeInTier(r ref) bool {
-	t := &c.cache.evictedTimers
-	return t.byHash != nil && r.where&displacedRef == 0 && c.cache.groups[r.where].partial && *t.ofTime(r.at) > 0 && *t.ofHash(r.hash) > 0
+func (c *Cache) mayBeInTier(r ref) bool {
+	t := &c.evictedTimers
+	return t.byHash != nil && r.where&displacedRef == 0 && c.groups[r.where].partial && *t.ofTime(r.at) > 0 && *t.ofHash(r.hash) > 0
 }
 
 // countEvictedTimers adds 1 or -1 to the counters of a reference. A counter that has overflowed stays at its
 // maximum.
-func (c *core) countEvictedTimers(hash uint32, at int64, change int) {
-	t, share := &c.cache.evictedTimers, c.cache.share
+func (c *Cache) countEvictedTimers(hash uint32, at int64, change int) {
+	t, share := &c.evictedTimers, c.share
 	if t.byHash == nil {
 		n := max(min(share.Guaranteed()/countShare, maxBuffer), 64)
 		t.byHash, t.byTime = make([]uint8, n), make([]uint32, n/8|1) // An odd number spreads round times.
@@ -61,8 +61,8 @@ func (c *core) countEvictedTimers(hash uint32, at int64, change int) {
 // loadDue loads the rows of the due references that have no entry, and pins the entries of the
 // others. An entry that was found also stands in for the other rows with its hash, until it has
 // fired or has moved to where the reference does not lead. Those rows are then loaded by loadRef.
-func (c *core) loadDue(d *domain) {
-	c.cache.batch += batchStep
+func (c *Cache) loadDue(d *domain) {
+	c.batch += batchStep
 	d.loaded = resize(d.loaded, len(d.due))
 	clear(d.loaded)
 	var absent []ref
@@ -74,20 +74,12 @@ func (c *core) loadDue(d *domain) {
 			d.loaded[i] = true
 		}
 	}
-	if len(absent) > 0 && !c.fetchCapped(sortRefs(absent)) {
+	if len(absent) > 0 && !c.fetchHashes(sortRefs(absent), true) {
 		clear(d.loaded)
 	}
 	if c.loadAhead(d, len(absent)) || len(absent) > 0 {
-		c.relocate(d)
+		c.store.relocate(d)
 	}
-}
-
-// fetchCapped is fetchHashes, but stops once it has filled a buffer. It reports whether it has loaded all rows.
-func (c *core) fetchCapped(refs []ref) bool {
-	c.cache.capped, c.cache.cutShort = true, false
-	c.fetchHashes(refs)
-	c.cache.capped = false
-	return !c.cache.cutShort
 }
 
 // sortRefs sorts references in row order, and keeps one for each hash.
@@ -98,28 +90,28 @@ func sortRefs(refs []ref) []ref {
 }
 
 // loadRef loads the row of one reference and returns its entry, or nil.
-func (c *core) loadRef(d *domain, r ref) entry.Ptr {
+func (c *Cache) loadRef(d *domain, r ref) entry.Ptr {
 	if !c.mayBeInTier(r) {
 		return nil
 	}
-	c.fetchHashes([]ref{r})
-	c.relocate(d)
-	return c.lookup(d, r, c.start(r))
+	c.fetchHashes([]ref{r}, false)
+	c.store.relocate(d)
+	return c.store.lookup(d, r, c.store.start(r))
 }
 
 // dropAll drops all timers of a domain and returns their number. It fires them with a callback that
 // only clears them, which also reaches evicted keys.
-func (c *core) dropAll(d *domain) (dropped int) {
+func (c *Cache) dropAll(d *domain) (dropped int) {
 	drop := func(int64) error {
 		dropped++
-		if p := c.cur.P; d.field.Has(p) {
+		if p := c.store.cur.P; d.field.Has(p) {
 			dropped += (*timers)(d.field.At(p)).count()
-			d.field.Clear(p, c.arena)
+			d.field.Clear(p, c.store.arena)
 		}
 		return nil
 	}
 	for more := true; more; {
-		_, more, _ = c.advance(d, math.MaxInt64, dueBatch, drop)
+		_, more, _ = c.store.advance(d, math.MaxInt64, dueBatch, drop)
 	}
 	return dropped
 }

@@ -60,7 +60,7 @@ func (c *core) purgeChunk(d *domain) int {
 	for _, r := range refs {
 		hasEntry := c.lookup(d, r, c.start(r)) != nil
 		// The reference of an evicted key is live too: nothing else would load the key when its timer is due.
-		hasRow := !hasEntry && c.cache.tier != nil && !c.isAbsent(d, r)
+		hasRow := !hasEntry && c.cache != nil && !c.cache.isAbsent(d, r)
 		if hasEntry || hasRow {
 			// Back in its slot, the reference would be the next one to be checked again.
 			d.wheel.push(&d.wheel.purge.kept, r)

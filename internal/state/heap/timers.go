@@ -168,9 +168,11 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 	// An earlier call may have left due references, and their entries may have moved since.
 	c.resolve(d)
 	defer func() { c.endAdvance(fired) }()
-	c.cache.bound = c.arena.Live()
+	if c.cache != nil {
+		c.cache.beginGrowth()
+	}
 	// A cache cannot evict the entries in use, so with a tier the call also ends once they have grown by a buffer.
-	for ; max > 0 && (c.cache.tier == nil || !c.HasGrown()); max-- {
+	for ; max > 0 && !c.HasGrown(); max-- {
 		r, p, ok := c.nextDue(d, to, max)
 		if !ok {
 			return fired, false, nil
@@ -197,9 +199,11 @@ func (c *core) endAdvance(fired int) {
 	c.removeEmpties()
 	// Evicting a displaced entry adds a timer reference. If that happened after every step of an
 	// advance, the advance might never end.
-	c.cache.spared = entry.Displaced
+	if c.cache != nil {
+		c.cache.spared = entry.Displaced
+		defer func() { c.cache.spared = 0 }()
+	}
 	c.maintain(fired)
-	c.cache.spared = 0
 }
 
 // nextDue returns the earliest reference at or before to, and its entry or nil. budget is the number of references
@@ -207,8 +211,8 @@ func (c *core) endAdvance(fired int) {
 func (c *core) nextDue(d *domain, to int64, budget int) (r ref, p entry.Ptr, ok bool) {
 	if d.next == len(d.due) {
 		n := dueBatch
-		if c.cache.tier != nil { // A small cache evicts the rest after the step, so every step would load it again.
-			n = min(n, budget, c.batchLimit())
+		if c.cache != nil { // A small cache evicts the rest after the step, so every step would load it again.
+			n = min(n, budget, c.cache.batchLimit())
 		}
 		d.due = resize(d.due, n)
 		d.due = d.due[:d.wheel.take(to, d.due)]
@@ -241,7 +245,7 @@ func (c *core) nextDue(d *domain, to int64, budget int) (r ref, p entry.Ptr, ok 
 		p = c.lookup(d, r, c.start(r)) // the reference may belong to another key with this hash
 	}
 	// The key may be evicted. If its rows have been loaded already, the reference is stale.
-	if p == nil && c.cache.tier != nil && !d.loaded[i] {
+	if p == nil && c.cache != nil && !d.loaded[i] {
 		p = c.seek(d, r)
 	}
 	return r, p, true
@@ -261,7 +265,7 @@ func (c *core) resolve(d *domain) {
 	d.entries = resize(d.entries, len(d.due))
 	// If the callbacks will miss the CPU cache in the arena too, the lookups are spread among them, so that the misses
 	// overlap with their work.
-	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
+	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache == nil && c.prefetches()
 	d.resumed = d.next
 	if d.gradual {
 		return
@@ -278,8 +282,8 @@ func (c *core) resolve(d *domain) {
 	}
 	c.sink = sum
 	c.relocate(d)
-	if c.cache.tier != nil {
-		c.loadDue(d)
+	if c.cache != nil {
+		c.cache.loadDue(d)
 	}
 }
 
@@ -294,8 +298,8 @@ func (c *core) relocate(d *domain) {
 // seek looks up the entry of a single reference, and loads it from the tier if necessary.
 func (c *core) seek(d *domain, r ref) entry.Ptr {
 	p := c.lookup(d, r, c.start(r))
-	if p == nil && c.cache.tier != nil {
-		p = c.loadRef(d, r)
+	if p == nil && c.cache != nil {
+		p = c.cache.loadRef(d, r)
 	}
 	return p
 }
@@ -340,8 +344,8 @@ func (d *domain) hasRef(p entry.Ptr, at int64) bool {
 // fire handles an entry whose reference is due. It fires the timer with that time, if the timer
 // still exists, and adds the next reference.
 func (c *core) fire(d *domain, p entry.Ptr, at int64, fn func(at int64) error) (hit bool, err error) {
-	if c.cache.tier != nil {
-		c.pin(p)
+	if c.cache != nil {
+		c.cache.pin(p)
 	} else {
 		c.prepareWrite(p)
 	}
@@ -402,9 +406,9 @@ func (c *core) DropProcessingTimers() int {
 	if d.field == nil {
 		return 0
 	}
-	if c.cache.tier != nil {
+	if c.cache != nil {
 		// A scan of the tables would miss the timers of evicted keys.
-		return c.dropAll(d)
+		return c.cache.dropAll(d)
 	}
 	dropped := 0
 	for g := range c.tables {

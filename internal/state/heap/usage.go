@@ -217,3 +217,6 @@ func (c *core) measure(p entry.Ptr) (encoded int) {
 	}
 	return encoded
 }
+
+// Footprint returns the bytes of the tables and the arena.
+func (c *core) Footprint() int64 { return c.usage.arrays + int64(c.arena.Extent()) }

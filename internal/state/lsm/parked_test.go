@@ -84,7 +84,7 @@ func TestLittleStateNeedsNoDatabase(t *testing.T) {
 	d.budget.Withhold(16 << 20)
 	s := newModeled(t, d.LazyTier("op"), heap.Options{Share: d.Share()})
 	s.set(500, 1)
-	s.Core().ReturnMemory()
+	s.Core().Cache().ReturnMemory()
 	f := s.Freeze()
 	defer f.Release()
 	if !f.IsInMemory() {
@@ -102,7 +102,7 @@ func TestIdleStoreReturnsMemory(t *testing.T) {
 	for range 15 {
 		b.Share().Add(budget / 16)
 	}
-	s.Core().ReturnMemory()
+	s.Core().Cache().ReturnMemory()
 	if after := s.pool.InUse(); before < budget/2 || after > budget/16 {
 		t.Errorf("of %d bytes, the store takes %d alone and %d as one of 16", budget, before, after)
 	}
