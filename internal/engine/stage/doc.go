@@ -46,9 +46,10 @@
 //
 // The prefix of a file names its subject.
 //
-//   - task: the loop of a subtask. task_barrieralign.go decides when a barrier has arrived, and task_epoch.go aligns
-//     the barriers after which served tables show a new state. task_async.go lets a barrier pass while an operator is
-//     not ready. task_readyset.go finds the inputs that have elements.
+//   - task: the loop of a subtask. task_run.go opens, runs and ends it, and task_step.go chooses the work of each step.
+//     task_barrieralign.go decides when a barrier has arrived, and task_epoch.go ends the epochs after which served
+//     tables show a new state. task_async.go lets a barrier pass while an operator is not ready. task_readyset.go
+//     finds the inputs that have elements.
 //   - time: event time. time_advance.go lets a barrier pass while timers fire, and time_assigner.go replaces the event
 //     time of the inputs with that of the first operator. time_notices.go informs later tasks when a source falls idle
 //     or wakes up. time_restored.go withdraws the watermark that functions see after a restore.

@@ -35,6 +35,27 @@ func (m *mailbox) post(l message) {
 	m.waker.Wake()
 }
 
+// PostTrigger injects a barrier into a source's task.
+func (t *Task) PostTrigger(b *Barrier) { t.mail.post(message{trigger: b}) }
+
+// PostExpect announces to a task with inputs that the barrier with this id is on its way.
+func (t *Task) PostExpect(id int64) { t.mail.post(message{expect: id}) }
+
+// PostDrain ends the input of a source's task.
+func (t *Task) PostDrain() { t.mail.post(message{drain: true}) }
+
+// PostComplete notifies the operators that a checkpoint is complete.
+func (t *Task) PostComplete(id int64) { t.mail.post(message{complete: id}) }
+
+// PostAborted notifies the operators that a checkpoint was aborted, and ends its alignment.
+func (t *Task) PostAborted(id int64) { t.mail.post(message{aborted: id}) }
+
+// PostCommitted passes on Operator.Committed.
+func (t *Task) PostCommitted(id int64) { t.mail.post(message{committed: id}) }
+
+// PostEvent delivers a message of the enumerator to a source's task.
+func (t *Task) PostEvent(e SourceEvent) { t.mail.post(message{event: &e}) }
+
 // PostCall makes the task call a function between two steps. An error fails the task. Any goroutine may call PostCall.
 func (t *Task) PostCall(call func() error) { t.mail.post(message{call: call}) }
 
