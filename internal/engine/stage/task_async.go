@@ -1,7 +1,6 @@
 package stage
 
 import (
-	"math"
 	"slices"
 	"time"
 )
@@ -127,8 +126,7 @@ func (t *Task) emitResults() (did bool, err error) {
 	t.pacer.Handled(n)
 	wm, empty := t.async.Released()
 	if empty && t.endsAfterResults() {
-		t.closing = true
-		return true, t.beginAdvance(math.MaxInt64)
+		return true, t.beginClosing()
 	}
 	if empty && t.async.ended {
 		t.async.postponing.AwaitWaiting()

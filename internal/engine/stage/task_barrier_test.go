@@ -96,7 +96,7 @@ func TestNoTimersAfterAStopBarrier(t *testing.T) {
 // A task whose timers are due and cannot fire must sleep, not spin.
 func TestTaskSleepsWhileTimersCannotFire(t *testing.T) {
 	for name, set := range map[string]func(*Task){
-		"ended":   func(t *Task) { t.done = true },
+		"ended":   func(t *Task) { t.phase = phaseDone },
 		"stopped": func(t *Task) { t.stopped = true },
 	} {
 		task, _ := tickingTask([]Input{&queue{}}, &ticking{})

@@ -2,7 +2,6 @@ package stage
 
 import (
 	"cmp"
-	"math"
 	"time"
 )
 
@@ -68,13 +67,15 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 	}()
 	for i, op := range t.Operators {
 		p, err := op.Snapshot(b)
-		p.Operator, p.Ended = t.Contexts[i].Operator, t.done || t.Contexts[i].EndedBeforeRestore()
+		p.Operator = t.Contexts[i].Operator
+		p.Ended = t.phase == phaseDone || t.Contexts[i].EndedBeforeRestore()
 		p.Table = t.Contexts[i].Table.atBarrier()
-		p.Interrupted = p.Interrupted && !t.done
+		p.Interrupted = p.Interrupted && t.phase != phaseDone
 		if i == 0 && t.async != nil && t.idle {
 			p.Watermark, p.Interrupted = nil, true
 		}
-		if t.closing { // As with the watermarks of operators, the records of a later run must not be late.
+		// As with the watermarks of operators, the records of a later run must not be late.
+		if t.phase != phaseRunning {
 			p.EventTime = nil
 		}
 		if p.Published != nil {
@@ -125,7 +126,7 @@ func (t *Task) mustWait(l message) bool {
 	switch {
 	case l.trigger == nil && !l.drain:
 		return false
-	case stops && !t.closing && !t.stopped && !t.source.PrepareStop():
+	case stops && t.phase == phaseRunning && !t.stopped && !t.source.PrepareStop():
 		return true
 	}
 	return t.source.Pending() || l.drain && t.advancing
@@ -190,12 +191,11 @@ func (t *Task) completeAtEnd() {
 
 // drain ends the input of a source as if the source had no more records.
 func (t *Task) drain() error {
-	if t.closing || t.stopped {
+	if t.phase != phaseRunning || t.stopped {
 		return nil
 	}
-	t.closing = true
 	if t.Contexts[0].LoadedBeforeRestore() {
 		t.ends.load.advance(arrived)
 	}
-	return t.beginAdvance(math.MaxInt64)
+	return t.beginClosing()
 }

@@ -22,7 +22,10 @@ func TestEndOfInputIsRememberedUntilNewInput(t *testing.T) {
 		op := &ticking{snapshot: func() (Part, error) { return Part{}, nil }}
 		task, _ := tickingTask(nil, op)
 		ctx := task.Contexts[0]
-		ctx.Restore, task.done = c.restore, c.done
+		ctx.Restore = c.restore
+		if c.done {
+			task.phase = phaseDone
+		}
 		ctx.Metrics.RecordsIn.Store(c.in)
 		ctx.Metrics.RecordsOut.Store(c.out)
 		parts, err := task.freeze(&Barrier{ID: 1})

@@ -9,7 +9,7 @@ import (
 )
 
 func (t *Task) pollSource(now time.Time) (outcome, error) {
-	if t.done || t.stopped {
+	if t.outputClosed() {
 		return noInput, nil
 	}
 	if t.Gate.isClosed() && !t.source.Pending() { // A barrier waits for the pending records.
@@ -25,10 +25,9 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 		t.flushing.polledWide(t.pacer.step.handled, now)
 	}
 	if st == connector.End {
-		t.closing = true
 		t.ends.load.advance(arrived)
 		t.endSourceBacklog()
-		return worked, t.beginAdvance(math.MaxInt64)
+		return worked, t.beginClosing()
 	}
 	aboutToWait := st == connector.Nothing && !t.flushing.lingers
 	watermarkIsDue := forward || aboutToWait || now.Sub(t.lastWatermark) >= t.WatermarkInterval
@@ -52,7 +51,7 @@ func (t *Task) sourceWatermark(now time.Time) error {
 
 // eventTime forwards a change of event time, in this order: active status, watermark, idle status.
 func (t *Task) eventTime(wm int64, idle bool) error {
-	if t.closing {
+	if t.phase != phaseRunning {
 		return nil
 	}
 	t.idleNext = idle
@@ -188,8 +187,8 @@ func (t *Task) receive(ch int, e Element) error {
 				t.endAware.InputsEnded()
 			}
 			t.releaseTimers() // A drain has ended the load early.
-			t.closing, t.finalPending = true, false
-			return t.beginAdvance(math.MaxInt64)
+			t.finalPending = false
+			return t.beginClosing()
 		}
 		t.combiner.Advance(ch, math.MaxInt64)
 		return t.inputTime()

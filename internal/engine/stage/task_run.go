@@ -127,6 +127,12 @@ func (t *Task) loop(ctx context.Context) error {
 	}
 }
 
+// beginClosing begins the last advance, which ends with finish.
+func (t *Task) beginClosing() error {
+	t.phase = max(t.phase, phaseClosing)
+	return t.beginAdvance(math.MaxInt64)
+}
+
 // finish ends the input of the chain.
 func (t *Task) finish() error {
 	t.ends.endInput()
@@ -147,7 +153,7 @@ func (t *Task) finish() error {
 	}
 	t.observeSource()
 	t.sendEnd()
-	t.done = true
+	t.phase = phaseDone
 	t.Host.Ended(t.ID)
 	return nil
 }

@@ -100,7 +100,7 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 
 // outputClosed reports whether the task must not emit any more: its input has ended, or its output would
 // follow the barrier of a stop.
-func (t *Task) outputClosed() bool { return t.done || t.stopped }
+func (t *Task) outputClosed() bool { return t.phase == phaseDone || t.stopped }
 
 // processingTime fires due timers, and reports whether there were any.
 func (t *Task) processingTime() (did bool, err error) {

@@ -62,7 +62,7 @@ func (t *Task) advance() error {
 		t.Contexts[t.at].enter()
 		budget := t.pacer.timerBudget()
 		more, err := op.Advance(t.target, budget)
-		if err == nil && !more && t.Batch && t.closing {
+		if err == nil && !more && t.Batch && t.phase != phaseRunning {
 			more, err = op.ProcessingTime(math.MaxInt64, budget)
 		}
 		if err != nil {
@@ -88,7 +88,7 @@ func (t *Task) advance() error {
 		return nil
 	}
 	t.advancing = false
-	if t.closing && !t.done {
+	if t.phase == phaseClosing {
 		return t.finish()
 	}
 	if t.idleNext && !t.idle {

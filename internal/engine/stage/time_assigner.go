@@ -49,7 +49,7 @@ func (t *Task) noteInputTime(wm int64) {
 
 // assignsWatermarks reports whether the task has a TimeAssigner whose watermarks it passes on.
 func (t *Task) assignsWatermarks() bool {
-	return t.assigner != nil && !t.Batch && !t.closing && !t.stopped
+	return t.assigner != nil && !t.Batch && t.phase == phaseRunning && !t.stopped
 }
 
 // assignWatermark passes on the event time of the TimeAssigner if that is due. A stepped task must not depend on the
