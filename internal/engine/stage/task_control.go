@@ -7,6 +7,7 @@ import (
 
 // trigger sends a barrier from a source. It follows the epoch in flight, as it does in all other sources.
 func (t *Task) trigger(b *Barrier) error {
+	// No epoch is closed from here on, so the barrier has the same epoch at all sources.
 	t.Epoch.Feed.BeginCheckpoint()
 	if _, err := t.endDueEpoch(); err != nil {
 		return err
@@ -25,6 +26,7 @@ func (t *Task) barrier(b *Barrier) error {
 		if aware, ok := op.(IdleAware); ok {
 			aware.SetIdle(t.idle && !t.advancing) // Due timers can still emit results.
 		}
+		// The flush passes what the operator emits here to the next operator, before that one prepares its snapshot.
 		if err := op.PrepareSnapshot(b); err != nil {
 			return err
 		}
@@ -37,6 +39,7 @@ func (t *Task) barrier(b *Barrier) error {
 	if err := t.Epoch.Table.Checkpoint(b.ID); err != nil {
 		return t.tableError(err)
 	}
+	// All output before the barrier is complete, so the consumers need not wait for the freeze.
 	for _, w := range t.Outputs {
 		w.Control(Element{Kind: CheckpointBarrier, Barrier: b})
 	}
@@ -47,6 +50,7 @@ func (t *Task) barrier(b *Barrier) error {
 	if err != nil {
 		return err
 	}
+	// A later barrier does not undo a stop.
 	t.stopped = t.stopped || b.Stop
 	t.unblock()
 	took := time.Since(begin)
@@ -70,9 +74,13 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 		p.Operator = t.Contexts[i].Operator
 		p.Ended = t.phase == phaseDone || t.Contexts[i].EndedBeforeRestore()
 		p.Table = t.Contexts[i].Table.atBarrier()
+		// An operator may set Interrupted because it has passed the final watermark. Ended replaces that mark.
 		p.Interrupted = p.Interrupted && t.phase != phaseDone
-		if i == 0 && t.async != nil && t.idle {
-			p.Watermark, p.Interrupted = nil, true
+		// An idle subtask does not hold back the next stage, so its watermark must not limit that of a restore.
+		isAsync := i == 0 && t.async != nil
+		if isAsync && t.idle {
+			p.Watermark = nil
+			p.Interrupted = true
 		}
 		// As with the watermarks of operators, the records of a later run must not be late.
 		if t.phase != phaseRunning {
@@ -81,6 +89,7 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 		if p.Published != nil {
 			p.Published.Idle = t.idle
 		}
+		// This precedes the check of the error, so that the part of the failed operator is released too.
 		parts = append(parts, p)
 		if err := cmp.Or(err, t.aborted); err != nil {
 			return nil, err
@@ -100,7 +109,7 @@ func releaseParts(parts []Part) {
 
 // unblock reads all inputs again.
 func (t *Task) unblock() {
-	t.aligning = 0
+	t.aligning = noBarrier
 	clear(t.blocked)
 }
 
@@ -111,7 +120,12 @@ func (t *Task) handleMessages() error {
 	ls := append(t.deferred, t.mail.take()...)
 	t.deferred = nil
 	for _, l := range ls {
-		if l.complete == 0 && (len(t.deferred) > 0 || t.mustWait(l)) {
+		mayOvertake := l.complete != 0
+		waits := false
+		if !mayOvertake {
+			waits = len(t.deferred) > 0 || t.mustWait(l)
+		}
+		if waits {
 			t.deferred = append(t.deferred, l)
 		} else if err := t.handleMessage(l); err != nil {
 			return err
@@ -122,14 +136,21 @@ func (t *Task) handleMessages() error {
 
 // mustWait reports whether the source has to emit something before the task can handle a message.
 func (t *Task) mustWait(l message) bool {
-	stops := l.drain || l.trigger != nil && l.trigger.Stop
-	switch {
-	case l.trigger == nil && !l.drain:
+	// Only these two messages cut the output of a source. No other task receives them, so t.source is set below.
+	if l.trigger == nil && !l.drain {
 		return false
-	case stops && t.phase == phaseRunning && !t.stopped && !t.source.PrepareStop():
+	}
+	// A reader of a queue must first emit the records that it has accepted. That is possible only while it is polled.
+	stops := l.drain || l.trigger.Stop
+	isPolled := t.phase == phaseRunning && !t.stopped
+	if stops && isPolled && !t.source.PrepareStop() {
 		return true
 	}
-	return t.source.Pending() || l.drain && t.advancing
+	// The position of the reader is already after the pending records, so they must precede the barrier or the end.
+	if t.source.Pending() {
+		return true
+	}
+	return l.drain && t.advancing
 }
 
 func (t *Task) handleMessage(l message) error {
@@ -150,10 +171,12 @@ func (t *Task) handleMessage(l message) error {
 		return t.drain()
 	case l.aborted != 0:
 		t.align.abort(l.aborted)
+		// The inputs may be blocked for another barrier, whose alignment must go on.
 		if t.aligning == l.aborted {
 			t.unblock()
 		}
 	}
+	// Only the notifications complete, aborted and committed get here, and at most one of their ids is not 0.
 	if id := max(l.complete, l.aborted); t.reads != nil && id != 0 {
 		t.reads.Ended(id, l.complete != 0)
 	}
@@ -194,6 +217,7 @@ func (t *Task) drain() error {
 	if t.phase != phaseRunning || t.stopped {
 		return nil
 	}
+	// Otherwise the drain would mark the tables as partial, although they were whole in the restored snapshot.
 	if t.Contexts[0].LoadedBeforeRestore() {
 		t.ends.load.advance(arrived)
 	}

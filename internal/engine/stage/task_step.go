@@ -26,6 +26,7 @@ const (
 // step does one piece of work: fires timers that are due, or reads one
 // element. It reads nothing while an output has no room.
 func (t *Task) step(now time.Time) (outcome, error) {
+	// This precedes the check for room, so that back-pressure does not keep a source in an epoch that is closed.
 	if t.Epoch.Feed != nil {
 		if ended, err := t.stepFeed(); ended || err != nil {
 			return worked, err
@@ -34,9 +35,12 @@ func (t *Task) step(now time.Time) (outcome, error) {
 	if t.Room != nil && !t.Room.HasRoom() {
 		return full, nil
 	}
+	// This follows the check for room, so that the wait counts for the step that has filled the output.
 	t.pacer.measure(now)
+	// Processing-time timers precede the input, because a backlog would otherwise keep them from firing. They yield at
+	// times, because timers that are always due would in turn starve the input.
 	if t.timersYield(now) {
-		_, err := t.stepInput(now)
+		_, err := t.stepInput(now) // Even without input, the task must not wait, because timers may be due.
 		return worked, err
 	}
 	if more, err := t.processingTime(); more || err != nil {
@@ -52,6 +56,7 @@ func (t *Task) step(now time.Time) (outcome, error) {
 // timersYield reports whether processing-time timers have taken every step for so
 // long that the input, and with it a barrier, gets a step.
 func (t *Task) timersYield(now time.Time) bool {
+	// A task without a Pacer must not depend on the real clock.
 	if t.pacer == nil || t.firingSince.IsZero() || now.Sub(t.firingSince) < maxYield {
 		return false
 	}
@@ -59,37 +64,72 @@ func (t *Task) timersYield(now time.Time) bool {
 	return true
 }
 
-// stepInput continues an advance of event time, or reads one element.
+// stepInput continues an advance of event time, or reads one element. The first case that has work takes the step.
+//
+// Three cases read: pollSource, stepAsync and pollInputs. Each task uses one of them, and returns its outcome even if
+// it has found nothing. A case that stood after the task's reading case would thus never run. The comment of each case
+// gives the reason for its place, relative to the case that follows it.
 func (t *Task) stepInput(now time.Time) (outcome, error) {
+	// An advance must precede the reading cases, or a record would overtake the timers of an earlier watermark. It
+	// also precedes endDueEpoch, so that an epoch shows all results of its watermarks unless a barrier must pass. Its
+	// order with the next two cases does not matter, because they refuse to run during an advance.
+	//
+	// After the barrier of a stop, the advance stays unfinished, and a restore resumes it. The task goes on to read,
+	// because the last snapshot may have to be repeated.
 	if t.advancing && !t.stopped {
+		// advance always has work, so a barrier would wait for all timers if readAhead came second.
 		if took, err := t.readAhead(now); took || err != nil {
 			return worked, err
 		}
 		return worked, t.advance()
 	}
+
+	// Loaded must precede BacklogEnd. If an operator awaits the load, passBacklogEnd waits for it in any order. For
+	// the load of a table that no operator awaits, only this order keeps BacklogEnd from overtaking Loaded and the
+	// rows that FinishLoad emits.
 	if passed, err := t.passLoaded(); passed || err != nil {
 		return worked, err
 	}
+	// Sources send both ends too, so both must precede pollSource. Otherwise a source that never ends would not send
+	// BacklogEnd, and a scheduled run would not stop.
 	if did, err := t.passBacklogEnd(now); did || err != nil {
 		return worked, err
 	}
+	// A source needs none of the remaining cases. Its order with endDueEpoch does not matter, because stepFeed has
+	// made that call for a source.
 	if t.source != nil {
 		return t.pollSource(now)
 	}
+
+	// The end of an epoch must precede the reading cases. Elements of the next epoch block their inputs until then, so
+	// the task would stall. Its order with endGrace only decides which epoch gets the results of the released
+	// watermark, and either is correct.
 	if ended, err := t.endDueEpoch(); ended || err != nil {
 		return worked, err
 	}
-	if !t.graceEnds.IsZero() && !now.Before(t.graceEnds) && !t.outputClosed() {
+	// The end of the grace must precede stepAsync, because a union gives an Asynchronous operator several edges too.
+	// An idle edge would otherwise hold back its event time for as long as it is idle.
+	graceIsOver := !t.graceEnds.IsZero() && !now.Before(t.graceEnds)
+	if graceIsOver && !t.outputClosed() {
 		return worked, t.endGrace()
 	}
+
+	// The order of the next three cases does not matter, because at most one applies to a task: no operator is both
+	// Asynchronous and a TimeAssigner, and inputTime sets finalPending for neither. All must precede pollInputs.
+	//
+	// stepAsync replaces pollInputs, which would neither emit results nor wait until the operator is ready.
 	if t.async != nil {
 		return t.stepAsync(now)
 	}
+	// After pollInputs, the assigner would never be asked, and could not fall idle. This case does not take the step,
+	// because a stepped task asks each time, and would never read. Reading is safe, because no advance remains.
 	if t.assignsWatermarks() {
 		if err := t.assignWatermark(now); err != nil {
 			return worked, err
 		}
 	}
+	// After pollInputs, the final watermark would wait for the end of the inputs, which may never come. A release takes
+	// the step, because it begins an advance. Otherwise the task reads on, because input can end the hold.
 	if t.finalPending && !t.outputClosed() {
 		if released, err := t.releaseFinalWatermark(); released || err != nil {
 			return worked, err
@@ -104,16 +144,19 @@ func (t *Task) outputClosed() bool { return t.phase == phaseDone || t.stopped }
 
 // processingTime fires due timers, and reports whether there were any.
 func (t *Task) processingTime() (did bool, err error) {
+	// Batch mode fires these timers in its last advance.
 	if t.outputClosed() || t.Batch {
 		return false, nil
 	}
-	wall := int64(math.MinInt64)
+	// The clock is read at most once, and not at all in a chain without timers.
+	const unread = math.MinInt64
+	wall := int64(unread)
 	for i, op := range t.Operators {
 		at, ok := t.nextProcessingTime(i)
 		if !ok {
 			continue
 		}
-		if wall == math.MinInt64 {
+		if wall == unread {
 			wall = t.Now()
 		}
 		if at > wall {

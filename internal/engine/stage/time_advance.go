@@ -10,8 +10,8 @@ import (
 // as long as the consumers need for the results, which can be minutes, and the task
 // normally reads no input meanwhile. Barriers must pass nevertheless:
 //
-//   - After the final watermark only barriers and the ends of the inputs follow, so the
-//     task keeps reading them.
+//   - After the final watermark, as a rule only barriers and the ends of the inputs follow, so
+//     the task keeps reading them.
 //   - Otherwise, once an announced barrier has been awaited for maxBarrierWait, the task
 //     reads each input up to that barrier. The first operator keeps the order of timers and
 //     records for each key; see Interruptible. Further watermarks are merged into one
@@ -33,7 +33,9 @@ func (t *Task) resumeAdvance() {
 		return
 	}
 	if wm, overdue := t.interruptible.Overdue(); overdue {
-		t.wm, t.target, t.advancing = wm, wm, true
+		t.wm = wm
+		t.target = wm
+		t.advancing = true
 	}
 }
 
@@ -41,13 +43,17 @@ func (t *Task) resumeAdvance() {
 func (t *Task) beginAdvance(wm int64) error {
 	t.wm = wm
 	if t.advancing {
+		// The target stays, because Operator.Advance must be called with the same watermark until it is done.
 		t.again = true
+		// The records that readAhead takes next have followed wm, so the operator must judge them by it.
 		if t.interruptible != nil {
 			t.interruptible.Announce(wm)
 		}
 		return nil
 	}
-	t.target, t.advancing, t.at = wm, true, 0
+	t.target = wm
+	t.advancing = true
+	t.at = 0
 	return t.advance()
 }
 
@@ -57,21 +63,26 @@ func (t *Task) advance() error {
 	if fired, err := t.fireOwedTimers(); fired || err != nil {
 		return err
 	}
+	// Chain order lets each operator receive the results of the earlier ones before its own event time passes them.
 	for t.at < len(t.Operators) {
 		op := t.Operators[t.at]
 		t.Contexts[t.at].enter()
 		budget := t.pacer.timerBudget()
 		more, err := op.Advance(t.target, budget)
-		if err == nil && !more && t.Batch && t.phase != phaseRunning {
+		// Processing time stands still in batch mode, so all its timers fire at the end, after those of event time.
+		endsBatch := t.Batch && t.phase != phaseRunning
+		if err == nil && !more && endsBatch {
 			more, err = op.ProcessingTime(math.MaxInt64, budget)
 		}
 		if err != nil {
 			return err
 		}
 		if more {
+			// The step ends, so that the task handles its messages and waits for room before further timers fire.
 			t.pacer.usedBudget(budget)
 			return nil
 		}
+		// Results that stayed in the operator would be late for the next one.
 		if err := op.Flush(); err != nil {
 			return err
 		}
@@ -79,18 +90,22 @@ func (t *Task) advance() error {
 		t.at++
 	}
 	if t.target == math.MaxInt64 {
+		// For later tasks, an origin that has ended counts like one that is idle.
 		t.setAsleep(true)
 	}
 	t.sendNotices()
 	t.control(Element{Kind: Watermark, Time: t.target})
 	if t.again {
-		t.target, t.again, t.at = t.wm, false, 0
+		t.target = t.wm
+		t.again = false
+		t.at = 0
 		return nil
 	}
 	t.advancing = false
 	if t.phase == phaseClosing {
 		return t.finish()
 	}
+	// The idle status has waited for the results of the advance.
 	if t.idleNext && !t.idle {
 		t.setIdle(true)
 	}
@@ -100,29 +115,44 @@ func (t *Task) advance() error {
 // readAhead reads one element during an advance if that lets a barrier pass. An element
 // that must not overtake the timers is kept until the advance is done.
 func (t *Task) readAhead(now time.Time) (took bool, err error) {
-	if t.wm == math.MaxInt64 || t.interruptible != nil && t.anyBarrierIsLate(now) { // The barrier may be in the next epoch.
+	afterFinal := t.wm == math.MaxInt64
+	// Only an Interruptible operator can take the records that are ahead of a barrier.
+	interruptible := t.interruptible != nil
+	hasLateBarrier := interruptible && t.anyBarrierIsLate(now)
+	if afterFinal || hasLateBarrier {
+		// The barrier may be in the next epoch, whose elements poll does not return.
 		if ended, err := t.endDueEpoch(); ended || err != nil {
 			return true, err
 		}
 	}
 	t.ready.collect(nil)
 	for i := range t.ready.round(0) {
-		urgent := t.interruptible != nil && t.barrierIsLate(i, now)
-		if t.blocked[i] || !urgent && t.wm != math.MaxInt64 {
+		// An input that has delivered the late barrier is not read further, even in at-least-once mode.
+		urgent := hasLateBarrier && t.barrierIsLate(i, now)
+		mayRead := urgent || afterFinal
+		if t.blocked[i] || !mayRead {
 			continue
 		}
 		e, ok := t.poll(i)
 		if !ok {
 			continue
 		}
-		// A record without a key, as of a broadcast input, can affect every key.
-		global := e.Kind == Data && !e.Batch.Keyed()
-		if e.Kind == CheckpointBarrier || e.Kind == End || e.Kind == Loaded || e.Kind == Drained || e.Kind == BacklogEnd || urgent && !global {
+		// A record without a key, as of a broadcast input, can affect every key. It must therefore follow all timers,
+		// even if a late barrier waits for it.
+		affectsAllKeys := e.Kind == Data && !e.Batch.Keyed()
+		interrupts := urgent && !affectsAllKeys
+		if e.Kind.isBarrierOrEnd() || interrupts {
 			return true, t.receive(i, e)
 		}
 		t.kept[i] = keptElement{e, true}
 	}
 	return false, nil
+}
+
+// isBarrierOrEnd reports whether an element of the kind may be received during any advance. A barrier may, because its
+// snapshot notes the interrupted advance. The ends may, because the task forwards them only after the advance.
+func (k Kind) isBarrierOrEnd() bool {
+	return k == CheckpointBarrier || k == End || k == Loaded || k == Drained || k == BacklogEnd
 }
 
 // barrierIsLate reports whether an input has failed to deliver a barrier for maxBarrierWait.
@@ -152,6 +182,8 @@ type keptElement struct {
 func (t *Task) poll(i int) (Element, bool) {
 	k := &t.kept[i]
 	if !k.ok {
+		// The queue is empty while its slot is in use, so this watermark overtakes nothing. Its epoch needs no check,
+		// because a task with epochs has no slots.
 		if e, ok := t.ready.takeWaiting(i); ok {
 			return e, true
 		}

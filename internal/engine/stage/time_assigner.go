@@ -38,13 +38,16 @@ func (t *Task) prepareAssigner() {
 
 // noteInputTime records a change of the inputs' event time.
 func (t *Task) noteInputTime(wm int64) {
-	a, allIdle := t.assigner, true
+	a := t.assigner
+	allIdle := true
 	// The combiner as a whole takes an input without event time for one that has ended.
 	for i, ended := range t.ended {
-		allIdle = allIdle && (ended || t.combiner.ChannelIdle(i))
+		silent := ended || t.combiner.ChannelIdle(i)
+		allIdle = allIdle && silent
 	}
 	a.changed = a.changed || wm != a.wm || allIdle != a.allIdle
-	a.wm, a.allIdle = wm, allIdle
+	a.wm = wm
+	a.allIdle = allIdle
 }
 
 // assignsWatermarks reports whether the task has a TimeAssigner whose watermarks it passes on.
@@ -59,7 +62,8 @@ func (t *Task) assignWatermark(now time.Time) error {
 	if !a.changed && !t.Contexts[0].Stepped && now.Sub(t.lastWatermark) < t.WatermarkInterval {
 		return nil
 	}
-	reading := !t.backPressured && t.aligning == 0 && t.PausedInputs == 0
+	// While the task could not read, the lack of records is no silence of the input, and must not run the timeouts.
+	reading := !t.backPressured && t.aligning == noBarrier && t.PausedInputs == 0
 	wm, idle := a.Watermark(a.wm, a.allIdle, reading)
 	a.changed = false
 	t.backPressured = false

@@ -68,6 +68,7 @@ func (t *Task) notify(event inputtime.Event, millis int64) {
 	if event == inputtime.Advanced && !t.Restored { // Without a restore, every watermark is new.
 		return
 	}
+	// The disorder may come from splits that were mixed before this assigner, which is another cause of late records.
 	if event == inputtime.Disordered && t.combiner.MixesSplits() {
 		event = inputtime.Mixed
 	}
@@ -107,7 +108,9 @@ const wakeGrace = time.Second
 // beginGrace is called when the inputs have woken up. A harness has no real clock, and a scheduled run must not end
 // while it holds back a watermark.
 func (t *Task) beginGrace() {
-	if c := t.Contexts[0]; len(t.Topology.Edges) > 1 && !c.Stepped && !c.ScheduledRun {
+	c := t.Contexts[0]
+	hasOtherEdges := len(t.Topology.Edges) > 1
+	if hasOtherEdges && !c.Stepped && !c.ScheduledRun {
 		t.graceEnds = time.Now().Add(wakeGrace)
 		t.combiner.AwaitEdges(true)
 	}

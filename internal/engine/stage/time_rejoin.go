@@ -21,7 +21,8 @@ type rejoiner struct {
 func (r *rejoiner) observe(in Input, e Element, combined int64) {
 	switch {
 	case e.Kind == Idle:
-		r.idles, r.catchingUp = r.idles+1, false
+		r.idles++
+		r.catchingUp = false
 	case e.Kind == Active:
 		r.catchingUp = true
 	case e.Kind == Watermark && r.catchingUp && e.Time >= combined:
@@ -37,6 +38,7 @@ type idleness struct{ sent, confirmed int64 }
 
 // rejoined reports whether the producer holds back the watermarks of all its consumers.
 func (i *idleness) rejoined(targets []Channel) bool {
+	// This is the usual case, which needs no visit to the channels.
 	if i.confirmed == i.sent {
 		return true
 	}

@@ -18,6 +18,7 @@ import "time"
 // whether it has taken any.
 func (t *Task) takeWatermarks(now time.Time) (took bool) {
 	t.ready.collect(func(i int) (handled bool) {
+		// The watermark must not overtake a barrier or a kept element of its input. pollInputs reads it in its turn.
 		if t.blocked[i] || t.kept[i].ok || !t.mayDeferFrom(i) {
 			return false
 		}
@@ -45,6 +46,7 @@ func (t *Task) publishAwaited() {
 	for w := range t.ready.shared {
 		var quiet, awaited uint64
 		for i := w * 64; i < min(w*64+64, len(t.Inputs)); i++ {
+			// The producer of an input that is catching up waits for the confirmation that its watermark causes.
 			if t.combiner.IsSteady(i) && !t.rejoiners[i].catchingUp && t.mayDeferFrom(i) {
 				quiet |= bitOf(i)
 			}
