@@ -92,6 +92,7 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 	mustEmpty := t.ends.needsResults()
 	ready := t.async.Ready() && !mustEmpty && !t.async.draining
 	if ready {
+		// The operator has worked off any records that a late barrier has forced in.
 		t.pauseSources(false)
 		o, err := t.pollInputs(now)
 		if err != nil {
@@ -99,15 +100,19 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 		}
 		did = did || o == worked
 	}
+	// Even a ready operator needs this for a late barrier, because pollInputs takes only one element per step.
 	if !ready || t.anyBarrierIsLate(now) {
 		if took, err := t.readForBarrier(now); took || err != nil {
 			return worked, err
 		}
 	}
+	// Only results can let such a task go on, and the wait for them counts as work. A task with a closed output emits
+	// no results, and just waits for barriers.
+	needsResults := !ready || t.async.ended
 	switch {
 	case did:
 		return worked, nil
-	case (!ready || t.async.ended) && !t.outputClosed():
+	case needsResults && !t.outputClosed():
 		return pending, nil
 	}
 	return noInput, nil
@@ -129,6 +134,7 @@ func (t *Task) emitResults() (did bool, err error) {
 		return true, t.beginClosing()
 	}
 	if empty && t.async.ended {
+		// Only waiting records can have prevented the end above, so the operator is Postponing.
 		t.async.postponing.AwaitWaiting()
 	}
 	idle := empty && t.async.idle
@@ -195,6 +201,7 @@ func (t *Task) anyBarrierIsLate(now time.Time) bool {
 // pauseSources closes or opens the gates of the upstream sources. Without them, each barrier would
 // move the refilled queues into an operator that may never catch up.
 func (t *Task) pauseSources(pause bool) {
+	// A gate counts its holders, so the calls of Close and Open must alternate.
 	if t.upstreamClosed == pause {
 		return
 	}
@@ -216,7 +223,9 @@ func (t *Task) asyncSleep(d time.Duration) time.Duration {
 	}
 	for _, b := range t.expected {
 		for i := range t.kept {
-			if t.kept[i].ok && t.Epoch.Member.Admits(t.kept[i].element.Epoch) && t.align.awaits(i, b.id) {
+			// An element of the next epoch cannot be read even for a late barrier, so the task would spin for it.
+			readable := t.kept[i].ok && t.Epoch.Member.Admits(t.kept[i].element.Epoch)
+			if readable && t.align.awaits(i, b.id) {
 				d = min(d, maxBarrierWait-time.Since(b.since))
 			}
 		}

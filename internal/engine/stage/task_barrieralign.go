@@ -30,6 +30,7 @@ func newAligner(channels int) *aligner {
 // so an older barrier that this channel has skipped was aborted upstream. The notification of that
 // abort may arrive later.
 func (a *aligner) barrier(ch int, b *Barrier) verdict {
+	// The checkpoint was aborted while its barrier was on its way. A block for it might never end.
 	if a.isResolved(b.ID) {
 		return verdict{}
 	}
@@ -45,6 +46,7 @@ func (a *aligner) barrier(ch int, b *Barrier) verdict {
 			return verdict{block: !b.AtLeastOnce, unblock: unblock}
 		}
 	}
+	// last now resolves this barrier and all older ones, so their entries are no longer needed.
 	a.last = b.ID
 	for id := range a.seen {
 		if id <= b.ID {
@@ -64,7 +66,8 @@ func (a *aligner) isResolved(id int64) bool { return id <= a.last || a.aborted[i
 
 // awaits reports whether a channel has yet to deliver a barrier.
 func (a *aligner) awaits(ch int, id int64) bool {
-	return !a.isResolved(id) && (a.seen[id] == nil || !a.seen[id][ch])
+	delivered := a.seen[id] != nil && a.seen[id][ch]
+	return !a.isResolved(id) && !delivered
 }
 
 // abortSkipped aborts the barriers before id that ch has skipped, and reports whether there were any.

@@ -44,9 +44,13 @@ func (t *Task) observeSource() {
 	}
 }
 
+// sourceIsPending reports whether the task has a source that holds back a part of its last batch. The position of the
+// reader includes that part, so an epoch must include it too.
+func (t *Task) sourceIsPending() bool { return t.source != nil && t.source.Pending() }
+
 // endDueEpoch moves the task to the next epoch if it has handled all input of its own, and reports whether it has.
 func (t *Task) endDueEpoch() (ended bool, err error) {
-	if !t.Epoch.Member.Due() || t.source != nil && t.source.Pending() {
+	if !t.Epoch.Member.Due() || t.sourceIsPending() {
 		return false, nil
 	}
 	if err := t.flushEpoch(); err != nil {
@@ -56,6 +60,8 @@ func (t *Task) endDueEpoch() (ended bool, err error) {
 	if err := t.Epoch.Table.EndEpoch(); err != nil {
 		return false, t.tableError(err)
 	}
+	// Sync needs the results of these calls, which belong to a later epoch. Under steady input the operator might never
+	// be empty, so it takes no records until it is.
 	if t.awaitsResults() && t.Epoch.MustDrain() {
 		t.async.draining = true
 	}
@@ -65,6 +71,7 @@ func (t *Task) endDueEpoch() (ended bool, err error) {
 
 // flushEpoch sends all results that are on their way to a served table.
 func (t *Task) flushEpoch() error {
+	// Views leave out a table until it is loaded, so a complete load must end within this epoch.
 	if _, err := t.passLoaded(); err != nil {
 		return err
 	}
@@ -83,13 +90,19 @@ func (t *Task) flushEpoch() error {
 
 // rest lets epochs pass while the task waits for input, unless it has something to do at the end of an epoch.
 func (t *Task) rest() error {
-	if t.Epoch.Member == nil || t.awaitsResults() || t.flushing.holdsResults() || t.source != nil && t.source.Pending() {
+	if t.Epoch.Member == nil {
+		return nil
+	}
+	hasUnsentRecords := t.awaitsResults() || t.flushing.holdsResults() || t.sourceIsPending()
+	if hasUnsentRecords {
 		return nil
 	}
 	if err := t.flushEpoch(); err != nil { // Even a step without work, or a message, may have emitted records.
 		return err
 	}
 	t.observeSource()
+	// An epoch does not wake a task at rest. That task could neither publish its changed rows, nor void an epoch that
+	// ends within a transaction of its reader.
 	if !t.Epoch.Table.Dirty() && !t.Epoch.Feed.Unsettled() {
 		t.Epoch.Member.Rest()
 	}

@@ -14,6 +14,9 @@ type EndAware interface {
 	InputsEnded()
 }
 
+// mayHoldFinalWatermark reports whether the first operator or its timers may need the final watermark to wait.
+func (t *Task) mayHoldFinalWatermark() bool { return t.endAware != nil || t.holdsAnyTimer() }
+
 // releaseFinalWatermark advances to the final watermark unless the first operator or its timers hold it back.
 func (t *Task) releaseFinalWatermark() (released bool, err error) {
 	if t.holdsAnyTimer() {

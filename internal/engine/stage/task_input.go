@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 )
 
+// pollSource emits at most one batch of the source, and then its watermark if that is due.
 func (t *Task) pollSource(now time.Time) (outcome, error) {
 	if t.outputClosed() {
 		return noInput, nil
@@ -15,7 +16,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 	if t.Gate.isClosed() && !t.source.Pending() { // A barrier waits for the pending records.
 		return full, nil
 	}
-	t.unpause()
+	t.unpause() // The gate is open, and Unpaused must precede the first records.
 	st, forward, err := t.source.Poll()
 	if err != nil {
 		return worked, err
@@ -25,10 +26,13 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 		t.flushing.polledWide(t.pacer.step.handled, now)
 	}
 	if st == connector.End {
+		// Unlike a drain, the end of the source completes its load and its backlog.
 		t.ends.load.advance(arrived)
 		t.endSourceBacklog()
 		return worked, t.beginClosing()
 	}
+	// A source that runs empty sends its watermark at once, so that results do not wait for the interval. A lingering
+	// source is probably between two fetches, and a watermark would flush the batches that it is still filling.
 	aboutToWait := st == connector.Nothing && !t.flushing.lingers
 	watermarkIsDue := forward || aboutToWait || now.Sub(t.lastWatermark) >= t.WatermarkInterval
 	if watermarkIsDue && !t.Batch {
@@ -36,7 +40,9 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 			return worked, err
 		}
 	}
-	if (st == connector.Nothing || st == connector.Held) && !t.advancing {
+	// The watermark may have begun an advance, which must continue without a wait.
+	ranEmpty := st == connector.Nothing || st == connector.Held
+	if ranEmpty && !t.advancing {
 		return noInput, nil
 	}
 	return worked, nil
@@ -51,7 +57,7 @@ func (t *Task) sourceWatermark(now time.Time) error {
 
 // eventTime forwards a change of event time, in this order: active status, watermark, idle status.
 func (t *Task) eventTime(wm int64, idle bool) error {
-	if t.phase != phaseRunning {
+	if t.phase != phaseRunning { // The last advance has begun, and no status may follow End.
 		return nil
 	}
 	t.idleNext = idle
@@ -61,6 +67,7 @@ func (t *Task) eventTime(wm int64, idle bool) error {
 	if wm > t.wm {
 		return t.beginAdvance(wm)
 	}
+	// During an advance, the idle status waits in idleNext.
 	if idle && !t.idle && !t.advancing {
 		t.setIdle(true)
 	}
@@ -96,6 +103,7 @@ func (t *Task) control(e Element) {
 
 // pollInputs processes the next element of the inputs, or the deferred watermark.
 func (t *Task) pollInputs(now time.Time) (outcome, error) {
+	// Inputs that never run empty must not defer a watermark beyond the buffer timeout.
 	if t.flushing.watermarkIsDue(now) {
 		return worked, t.inputTime()
 	}
@@ -117,13 +125,14 @@ func (t *Task) pollInputs(now time.Time) (outcome, error) {
 		case b != nil && t.passesWatermark(b):
 			e.Batch = t.mergeQueued(i, b, now)
 		case t.flushing.defersWatermark():
+			// The element is a control element or has a late record, so the deferred watermark must take effect first.
 			t.kept[i] = keptElement{e, true}
 			t.next = i // The input keeps its turn, or the watermarks of the others could always precede it.
 			return worked, t.inputTime()
 		}
 		return worked, t.receive(i, e)
 	}
-	if t.flushing.defersWatermark() {
+	if t.flushing.defersWatermark() { // The inputs are empty, so there are no more records to merge.
 		return worked, t.inputTime()
 	}
 	if took { // The task must publish the watermarks that it awaits now.
@@ -132,12 +141,13 @@ func (t *Task) pollInputs(now time.Time) (outcome, error) {
 	return noInput, nil
 }
 
+// receive processes one element of the input ch.
 func (t *Task) receive(ch int, e Element) error {
 	t.Epoch.Member.Received()
 	t.rejoiners[ch].observe(t.Inputs[ch], e, t.combiner.Watermark())
 	switch e.Kind {
 	case Data:
-		t.sendNotices()
+		t.sendNotices() // Later tasks must learn that a source has woken up before they get its records.
 		t.checkLoadOrder(ch)
 		if t.advancing || t.async != nil { // The pace of an Asynchronous operator is that of its results.
 			t.pacer.readAhead(e.Batch.Len())
@@ -159,6 +169,7 @@ func (t *Task) receive(ch int, e Element) error {
 		t.combiner.SetIdle(ch, true)
 		return t.inputTime()
 	case Active:
+		// This precedes SetIdle, after which the combiner is no longer idle.
 		if t.combiner.Idle() {
 			t.beginGrace()
 		}
@@ -180,6 +191,7 @@ func (t *Task) receive(ch int, e Element) error {
 		t.ended[ch] = true
 		if t.allEnded() {
 			if t.async != nil {
+				// emitResults ends the input once the operator has emitted all its results.
 				t.async.ended = true
 				return nil
 			}
@@ -187,13 +199,16 @@ func (t *Task) receive(ch int, e Element) error {
 				t.endAware.InputsEnded()
 			}
 			t.releaseTimers() // A drain has ended the load early.
+			// Nothing holds back the final watermark beyond the end of the inputs.
 			t.finalPending = false
 			return t.beginClosing()
 		}
+		// An input that has ended must not hold back the others.
 		t.combiner.Advance(ch, math.MaxInt64)
 		return t.inputTime()
 	case CheckpointBarrier:
 		v := t.align.barrier(ch, e.Barrier)
+		// This precedes the block, because it unblocks all inputs, including ch.
 		if v.unblock {
 			t.unblock()
 		}
@@ -213,6 +228,7 @@ func (t *Task) inputTime() error {
 	t.flushing.watermarkApplied()
 	t.inputTimeChanged = true
 	wm, idle := t.combiner.Watermark(), t.combiner.Idle()
+	// These two kinds of operators give the task its event time. They only learn that of the inputs here.
 	if t.async != nil {
 		t.fence(wm, idle)
 		return nil
@@ -221,9 +237,12 @@ func (t *Task) inputTime() error {
 		t.noteInputTime(wm)
 		return nil
 	}
+	// The final watermark can precede the end of the inputs, as from a source without event time. It would make the
+	// results of waiting records and of held timers late, so releaseFinalWatermark decides when it passes.
 	isFinal := wm > t.wm && wm == math.MaxInt64
-	if isFinal && (t.endAware != nil || t.holdsAnyTimer()) {
-		wm, t.finalPending = t.beforeFinalWatermark(), true
+	if isFinal && t.mayHoldFinalWatermark() {
+		wm = t.beforeFinalWatermark()
+		t.finalPending = true
 	}
 	return t.eventTime(wm, idle)
 }

@@ -48,7 +48,8 @@ func (t *Task) attachReads() error {
 		Loaded: t.loadedForReads, Peek: t.Operators[0].(Readable).Peek,
 	}
 	if !c.Stepped {
-		s.Checkpoints, s.Post = t.Reads.Checkpoints, func(read func()) { t.mail.post(message{read: read}) }
+		s.Checkpoints = t.Reads.Checkpoints
+		s.Post = func(read func()) { t.mail.post(message{read: read}) }
 	}
 	t.reads = &liveReads{liveread.TargetOf(t.Head).Router, s, cancel}
 	if err := t.reads.Attach(s); err != nil {

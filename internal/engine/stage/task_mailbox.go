@@ -61,6 +61,7 @@ func (t *Task) PostCall(call func() error) { t.mail.post(message{call: call}) }
 
 // take removes and returns all messages.
 func (m *mailbox) take() []message {
+	// The task asks before each step, so the usual case takes no lock.
 	if !m.full.Load() {
 		return nil
 	}

@@ -89,11 +89,17 @@ func (s Signal) Element() {
 func (s Signal) Offer(e Element) bool {
 	r := s.set
 	slot := &r.waiting[s.input]
-	if !e.mayWait() || e.Time == noWatermark || !r.hasSlots || slot.Load() != noWatermark && !s.isQuiet() {
+	if !e.mayWait() || e.Time == noWatermark || !r.hasSlots {
+		return false
+	}
+	// Replacing a watermark merges the two, which the task allows only for a quiet input.
+	occupied := slot.Load() != noWatermark
+	if occupied && !s.isQuiet() {
 		return false
 	}
 	slot.Store(e.Time)
 	setBit(&r.shared[s.input/64].watermarks, s.input)
+	// The masks are read again after the bit is set, because the task may have changed them meanwhile.
 	if !s.isQuiet() || r.hasAwaitedWatermarks() {
 		r.waker.wakeForInput()
 	}
@@ -114,6 +120,7 @@ func (r *readySet) takeWaiting(input int) (e Element, ok bool) {
 	if slot.Load() == noWatermark {
 		return Element{}, false
 	}
+	// The queue and the task both empty the slot, so the other may have done so since the load.
 	wm := slot.Swap(noWatermark)
 	return Element{Kind: Watermark, Time: wm}, wm != noWatermark
 }
@@ -133,6 +140,7 @@ func takeBits(word *atomic.Uint64) uint64 {
 	return word.Swap(0)
 }
 
+// hasAwaitedWatermarks reports whether each input that holds the event time of the task has reported a watermark.
 func (r *readySet) hasAwaitedWatermarks() bool {
 	for i := range r.shared {
 		if w := &r.shared[i]; w.awaited.Load()&^w.watermarks.Load() != 0 {
@@ -146,6 +154,8 @@ func (r *readySet) hasAwaitedWatermarks() bool {
 // watermark to handle, unless that is nil. An input whose watermark is handled does not become pending for it. These
 // inputs include all whose watermark was reported before any of the collected elements.
 func (r *readySet) collect(handle func(input int) (handled bool)) {
+	// The elements are taken first. In the other order, a watermark and then an idle status could be reported between
+	// the two loops, and the task would find only the status.
 	for i := range r.shared {
 		r.pending[i] |= takeBits(&r.shared[i].elements)
 	}

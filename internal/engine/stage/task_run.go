@@ -59,6 +59,7 @@ func (t *Task) open() error {
 func (t *Task) close(failed func(*Context, error)) {
 	t.detachReads()
 	t.Epoch.Table.Close()
+	// A gate outlives a restart of its region, so a task must not leave it closed.
 	t.pauseSources(false)
 	for i, op := range t.Operators {
 		if err := closeOperator(op); err != nil {
@@ -86,10 +87,12 @@ func (t *Task) loop(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		now := time.Now()
+		// Messages are handled outside the step, so that they pass even while an output is full.
 		if err := t.handleMessages(); err != nil {
 			return err
 		}
 		o, err := t.step(now)
+		// User code may have recovered a failure, so that the step has returned no error.
 		if err := cmp.Or(err, t.aborted); err != nil {
 			return err
 		}
@@ -101,7 +104,8 @@ func (t *Task) loop(ctx context.Context) error {
 			if t.streak {
 				t.Utilization.Gaps.Add(int64(now.Sub(t.lastWork)))
 			}
-			t.lastWork, t.streak = now, true
+			t.lastWork = now
+			t.streak = true
 			if err := t.flushAfterStep(now); err != nil {
 				return err
 			}
@@ -116,14 +120,17 @@ func (t *Task) loop(ctx context.Context) error {
 			preparedFor = o
 			continue // Check for work once more before waiting.
 		}
+		// A task that waits for room or for results still has work in its epoch.
 		if o == noInput {
 			if err := t.rest(); err != nil {
 				return err
 			}
 		}
 		t.wait(o)
+		// Operators run only within an epoch, and the next message or step may call one.
 		t.Epoch.Member.Resume()
-		preparedFor, t.streak = worked, false
+		preparedFor = worked
+		t.streak = false
 	}
 }
 
@@ -145,6 +152,7 @@ func (t *Task) finish() error {
 	if err != nil {
 		return err
 	}
+	// This is false if a drain has ended the load early. Views must not show such a partial table.
 	if t.ends.loaded() {
 		t.Epoch.Table.Loaded()
 	}

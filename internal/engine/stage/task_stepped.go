@@ -26,6 +26,7 @@ const (
 func (t *Task) Work() (did bool, err error) {
 	defer t.recovered(&err)
 	for range WorkSteps {
+		// A message is work too, even if the step after it finds none.
 		posted := t.mail.full.Load() || len(t.deferred) > 0
 		if err := t.handleMessages(); err != nil {
 			return did, err
@@ -55,7 +56,9 @@ func (t *Task) Close() error {
 func (t *Task) Firing() string {
 	for i, op := range t.Operators {
 		at, has := op.NextProcessingTime()
-		if !(t.advancing && t.at == i) && !(has && at <= t.Now() && !t.outputClosed() && !t.Batch) {
+		firesEventTime := t.advancing && t.at == i
+		firesProcessingTime := has && at <= t.Now() && !t.outputClosed() && !t.Batch
+		if !firesEventTime && !firesProcessingTime {
 			continue
 		}
 		if w, ok := op.(PanicContext); ok {
@@ -73,15 +76,20 @@ func (t *Task) NextTimer() (millis int64, ok bool) {
 	}
 	if t.async != nil {
 		if d, due := t.async.Due(); due {
-			millis, ok = t.Now()+(d+time.Millisecond-1).Milliseconds(), true
+			// Rounding down would name a time at which the operator is not due yet.
+			millis = t.Now() + (d + time.Millisecond - 1).Milliseconds()
+			ok = true
 		}
 	}
 	if t.Batch {
 		return millis, ok
 	}
 	for _, op := range t.Operators {
-		if at, has := op.NextProcessingTime(); has && (!ok || at < millis) {
-			millis, ok = at, true
+		at, has := op.NextProcessingTime()
+		isEarliest := !ok || at < millis
+		if has && isEarliest {
+			millis = at
+			ok = true
 		}
 	}
 	return millis, ok

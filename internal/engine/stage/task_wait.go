@@ -14,6 +14,7 @@ func (t *Task) prepareWait(o outcome) {
 		t.Waker.prepareWaitForRoom()
 		return
 	}
+	// The masks must be stored before the wait is announced; see readySet.
 	t.publishAwaited()
 	t.Waker.PrepareWait()
 }
@@ -53,6 +54,7 @@ func (t *Task) sleep(limit time.Duration) {
 			return
 		case <-t.timer.C:
 			return
+		// The sleep goes on afterwards; see the field observe.
 		case <-t.observe:
 			t.observeSource()
 		}
@@ -69,6 +71,7 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 	if o == full || t.outputClosed() {
 		return d
 	}
+	// A source without records must still be asked for its watermark, or it could not fall idle.
 	if t.source != nil {
 		d = min(d, max(t.WatermarkInterval, time.Millisecond))
 	}
@@ -84,6 +87,7 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 	if t.async != nil {
 		d = t.asyncSleep(d)
 	}
+	// Processing-time timers do not fire in batch mode, so a due one would make the task spin.
 	if t.Batch {
 		return d
 	}

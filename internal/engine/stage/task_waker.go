@@ -24,6 +24,7 @@ func NewWaker() *Waker { return &Waker{C: make(chan struct{}, 1)} }
 
 // Wake may be called from any goroutine and never blocks.
 func (w *Waker) Wake() {
+	// The load spares a busy stage a write to its cache line. The swap lets only one of several callers send.
 	if w.state.Load() != awake && w.state.Swap(awake) != awake {
 		select {
 		case w.C <- struct{}{}:
