@@ -21,11 +21,14 @@ func (c *CallCost) Observe(p *Pacer, n int, d time.Duration) {
 	switch {
 	case p == nil:
 		return
-	case p.PollLimit() == 1 && n <= 2*c.smallest: // The batches are as small as they get.
+	case p.PollLimit() == 1 && n <= 2*c.smallest:
+		// The batches are as small as they get, so all that remains is fixed cost. The test of n excludes a full batch
+		// that was queued before a sink turned slow. Taking its time for fixed cost would keep the batches full.
 		c.fixed = d
 	case d < c.fixed/4:
 		c.fixed = d // The measured call included something else, such as connecting.
 	case d < c.fixed:
+		// No call is shorter than the fixed cost, so the estimate is too high.
 		c.fixed -= (c.fixed - d) / 4
 	}
 	// Only one call per step is unavoidable. If 1,000 records become 100 batches, a smaller step does save calls.

@@ -93,7 +93,8 @@ func (f *flushPolicy) afterStep(s stepReport) flushScope {
 
 // beforeWait returns the flush that must precede a wait. Under back-pressure, the consumers have enough to do.
 func (f *flushPolicy) beforeWait(o outcome, now time.Time) flushScope {
-	if o == full || f.lingers && now.Before(f.batchesDue) {
+	lingering := f.lingers && now.Before(f.batchesDue)
+	if o == full || lingering {
 		return flushNothing
 	}
 	return flushAll
@@ -133,6 +134,7 @@ func (f *flushPolicy) waitedForRoom(d time.Duration, now time.Time) {
 func (f *flushPolicy) beginFlush(scope flushScope, cause flushCause) {
 	f.cause = cause
 	f.inChain = 0
+	// An operator that still holds results sets this again, through mayHold.
 	f.resultsDue = time.Time{}
 	if scope == flushAll {
 		f.batchesDue = time.Time{}
@@ -156,6 +158,7 @@ func (f *flushPolicy) mayHold(now, lastLoad time.Time) bool {
 	if f.heldSince.IsZero() {
 		f.heldSince = now
 	}
+	// The longest of the three holds applies; see busyHold. A zero lastLoad is so long ago that it adds nothing.
 	left := max(f.pressedUntil.Sub(now), busyHold-now.Sub(lastLoad))
 	if f.cause == whileBusy {
 		left = max(left, busyHold-now.Sub(f.heldSince))

@@ -20,6 +20,7 @@ func (t *Task) mergeQueued(first int, b *Rows, now time.Time) *Rows {
 			if b.Len() >= limit {
 				return b
 			}
+			// A batch goes to one receiver, and no record may pass a barrier.
 			if t.blocked[i] || t.port(i) != port {
 				continue
 			}
@@ -33,6 +34,7 @@ func (t *Task) mergeQueued(first int, b *Rows, now time.Time) *Rows {
 				t.deferWatermark(i, e, now)
 				took = true
 			case more == nil:
+				// A control element ends the records of its own input. The other inputs may have more.
 				t.kept[i] = keptElement{e, true}
 			case !t.mayMerge(b, more, limit):
 				t.kept[i] = keptElement{e, true}
@@ -48,6 +50,7 @@ func (t *Task) mergeQueued(first int, b *Rows, now time.Time) *Rows {
 
 // mayMerge reports whether b may be extended by records of more, up to limit.
 func (t *Task) mayMerge(b, more *Rows, limit int) bool {
+	// Splitting a batch costs a copy, which pays only before a costly call; see costlyCall.
 	if b.Len()+more.Len() > limit && !t.pacer.fillsBatches() {
 		return false
 	}
@@ -74,6 +77,7 @@ func (t *Task) takeRecords(b *Rows, input int, e Element, limit int) *Rows {
 		e.Batch = rest
 		t.kept[input] = keptElement{e, true}
 	} else {
+		// The element bypasses receive. One that has a rest stays counted until that rest is taken.
 		t.Epoch.Member.Received()
 	}
 	more.Recycle()

@@ -39,6 +39,7 @@ type meter struct{ recent float64 }
 func (m *meter) add(n int, d time.Duration) {
 	part := float64(d) / float64(paceTarget)
 	if part > 1 {
+		// This work alone spans more than paceTarget, so nothing earlier counts.
 		m.recent = float64(n) / part
 	} else {
 		m.recent = m.recent*(1-part) + float64(n)
@@ -89,6 +90,7 @@ func (p *Pacer) PollLimit() int {
 	if p == nil {
 		return batchMax
 	}
+	// The added record lets a task start, whose measured rate is still zero.
 	return p.records.within(p.stepTime()) + 1
 }
 
@@ -156,6 +158,7 @@ func (p *Pacer) report(began, ended time.Time) stepReport {
 	r := stepReport{began: began, ended: ended, limit: p.PollLimit()}
 	if p != nil {
 		r.records = p.step.handled + p.step.readAhead
+		// fired is the budget that the step has used up. It is below advanceBudget only if time has limited it.
 		r.slowTimers = p.step.fired > 0 && p.step.fired < advanceBudget
 	}
 	return r
@@ -180,9 +183,11 @@ func (p *Pacer) measure(now time.Time) {
 	p.traffic.add(s.handled, elapsed)
 	p.records.add(s.handled, work)
 	// A long step without records has fired timers too, although fewer than its budget.
-	if s.fired > 0 || s.handled == 0 && work >= p.intake.share()/stepsPerShare {
+	longWithoutRecords := s.handled == 0 && work >= p.intake.share()/stepsPerShare
+	if s.fired > 0 || longWithoutRecords {
 		p.timers.add(s.fired, work)
 	}
+	// The longest recent pause fades with time, and a longer one replaces it.
 	p.pause = time.Duration(float64(p.pause) * max(0, 1-float64(elapsed)/float64(pauseMemory)))
 	overrun := elapsed - s.waited - s.fixed - p.stepTime()
 	p.pause = max(p.pause, min(overrun, paceTarget/2))
@@ -201,7 +206,8 @@ func (p *Pacer) measure(now time.Time) {
 
 // admissible returns the number of records that the queues may hold.
 func (p *Pacer) admissible() int {
-	share, pauses := p.intake.share(), 2*p.pause
+	share := p.intake.share()
+	pauses := 2 * p.pause
 	// A task that could take a million records per second but gets 10,000 admits 1,000, in case it suddenly becomes slow.
 	// Its queues divide that, so it counts once for each wideQueues of them. Otherwise the scenario "cpu" of bench/overload
 	// at -p 64 has batches of 80 records, and takes half as much CPU time again.

@@ -27,6 +27,7 @@ func (s *recordSize) observe(b *Rows) {
 	}
 	s.skip = sampleEvery
 	t := b.Layout.Records
+	// The added byte keeps the average above 0, which stands for no sample.
 	size := float64(t.Size) + 1
 	if t.Pointers {
 		size += s.shared.measure(b, b.Len()/2)
@@ -34,6 +35,7 @@ func (s *recordSize) observe(b *Rows) {
 	if s.bytes == 0 {
 		s.bytes = size
 	}
+	// A moving average keeps one unusual record from resizing the queues at once.
 	s.bytes += (size - s.bytes) / 8
 }
 
@@ -60,18 +62,22 @@ func referencedBytes(v reflect.Value, depth int, indirect bool, shareOf func(ref
 		all = float64(v.Len())
 		counted = all
 	case kind == reflect.Slice && v.Len() > 0:
-		n, element := float64(v.Len()), float64(v.Type().Elem().Size())
+		// The first element stands for all, so that the cost of a sample does not depend on the length.
+		n := float64(v.Len())
+		element := float64(v.Type().Elem().Size())
 		all, counted = referencedBytes(v.Index(0), depth-1, indirect, shareOf)
-		all, counted = n*(element+all), n*(element+counted)
+		all = n * (element + all)
+		counted = n * (element + counted)
 	case kind == reflect.Map:
 		all = float64(v.Len()) * float64(v.Type().Key().Size()+v.Type().Elem().Size()+mapEntryBytes)
 		counted = all
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
 			fieldAll, fieldCounted := referencedBytes(v.Field(i), depth-1, indirect, shareOf)
-			all, counted = all+fieldAll, counted+fieldCounted
+			all += fieldAll
+			counted += fieldCounted
 		}
-		return all, counted
+		return all, counted // A struct has no memory of its own that records could share.
 	}
 	if all >= largeValue {
 		counted = min(counted, all*shareOf(v))

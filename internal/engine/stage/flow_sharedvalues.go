@@ -35,6 +35,7 @@ func (s *sharedValues) measure(b *Rows, i int) float64 {
 	s.references, s.earlier = s.earlier, s.references
 	defer clear(s.earlier)
 	bytes := measureRecord(b, i, s.count)
+	// The record has no large value, so the other records need no search.
 	if len(s.references) == 0 {
 		return bytes
 	}

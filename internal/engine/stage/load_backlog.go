@@ -28,6 +28,7 @@ func (t *Task) endSourceBacklog() {
 func (t *Task) backlogArrived() {
 	t.backlogArrivedAt = t.Now()
 	if t.assigner != nil && t.ScheduledRun {
+		// The timeouts of an assigner count differently after its backlog, so passBacklogEnd must ask it once more.
 		t.assigner.changed = true
 	}
 }
@@ -38,14 +39,19 @@ func (t *Task) passBacklogEnd(now time.Time) (did bool, err error) {
 		return false, nil
 	}
 	if !t.ends.backlog.due() {
+		// A task with inputs learns of the end from receiveEnd. A source must be asked, once it has emitted all that it
+		// has read.
 		if t.source == nil || t.source.Pending() || !t.source.BacklogRead() {
 			return false, nil
 		}
 		t.endSourceBacklog()
 		if t.ScheduledRun {
+			// The last watermark of the backlog must precede its end, or the run would stop with windows open. It may
+			// begin an advance, so the end waits for a later step.
 			return true, t.sourceWatermark(now)
 		}
 	}
+	// If End follows the results anyway, it implies the end of the backlog; see sendEnd.
 	resultsComeFirst := t.ends.backlogIsAwaited() && t.awaitsResults()
 	if resultsComeFirst || t.endsAfterResults() {
 		return false, nil
@@ -53,7 +59,9 @@ func (t *Task) passBacklogEnd(now time.Time) (did bool, err error) {
 	if t.ScheduledRun && t.assignsWatermarks() && t.assigner.changed {
 		return true, t.assignWatermark(now)
 	}
-	if t.ScheduledRun && (t.hasTimerAt(t.backlogArrivedAt) || t.hasRetriesDue(t.backlogArrivedAt)) {
+	// The run owes the timers and retries that were due when the backlog arrived. Later ones do not count, or a periodic
+	// timer could keep the run from ending.
+	if t.ScheduledRun && t.hasWorkDueAt(t.backlogArrivedAt) {
 		return false, nil
 	}
 	if err := t.each(Operator.Flush); err != nil {
@@ -63,6 +71,9 @@ func (t *Task) passBacklogEnd(now time.Time) (did bool, err error) {
 	t.backlogForwarded()
 	return true, nil
 }
+
+// hasWorkDueAt reports whether a processing-time timer or a retry is due at the wall clock.
+func (t *Task) hasWorkDueAt(wall int64) bool { return t.hasTimerAt(wall) || t.hasRetriesDue(wall) }
 
 // hasTimerAt reports whether a processing-time timer is due at the wall clock.
 func (t *Task) hasTimerAt(wall int64) bool {

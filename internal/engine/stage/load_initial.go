@@ -61,6 +61,7 @@ func (t *Task) prepareLoad() {
 		}
 	}
 	if t.ends.paused {
+		// The host has closed the gates on behalf of the task, which must only open them.
 		t.upstreamClosed = true
 		t.showWaiting(true)
 	}
@@ -120,12 +121,14 @@ func (t *Task) checkLoadOrder(input int) {
 // passLoaded passes on the end of the load, if the load is complete and its results can be emitted.
 func (t *Task) passLoaded() (passed bool, err error) {
 	load := &t.ends.load
+	// The results of an advance belong to the records before it, so they precede Loaded.
 	if !load.owed() || t.advancing || t.outputClosed() {
 		return false, nil
 	}
 	if t.source != nil && !t.source.Pending() && t.source.Loaded() {
 		load.advance(arrived)
 	}
+	// The results of asynchronous calls precede Loaded too. If End follows them anyway, it implies Loaded.
 	if !load.due() || t.awaitsResults() || t.endsAfterResults() {
 		return false, nil
 	}

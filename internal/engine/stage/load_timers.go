@@ -63,6 +63,7 @@ func (t *Task) holdsAnyTimer() bool {
 
 // fireOwedTimers precedes each step of an advance. It reports whether it has taken that step by firing timers.
 func (t *Task) fireOwedTimers() (fired bool, err error) {
+	// Only the final watermark needs this. Before any other, step fires the owed timers like all that are due.
 	if t.timers.phase != timersOwed || t.target != math.MaxInt64 {
 		return false, nil
 	}

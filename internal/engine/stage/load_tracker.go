@@ -107,7 +107,8 @@ func (l *loadTracker) receive(input int, kind Kind) {
 	case BacklogEnd:
 		l.backlog.deliver(input)
 		if l.secondHasDelivered(&l.backlog) {
-			l.paused, l.watchesOrder = false, false
+			l.paused = false
+			l.watchesOrder = false
 		}
 	case Drained:
 		l.drained[input] = true
@@ -156,12 +157,16 @@ func (l *loadTracker) receiveBatch(input int) disorder {
 	}
 	loaded := l.load.delivered[input]
 	// Without a restore, the backlog has ended with the load.
-	caughtUp := l.backlog.delivered[input] || (loaded && !l.config.restored)
-	overtaken, timersFired := l.overtaken, l.timersFired
-	if caughtUp || !overtaken && !timersFired {
+	endedWithLoad := loaded && !l.config.restored
+	caughtUp := l.backlog.delivered[input] || endedWithLoad
+	overtaken := l.overtaken
+	preceded := overtaken || l.timersFired
+	if caughtUp || !preceded {
 		return inOrder
 	}
-	l.overtaken, l.timersFired = false, false
+	// The further batches of the backlog do not report the same disorder again.
+	l.overtaken = false
+	l.timersFired = false
 	switch {
 	case !overtaken:
 		return timersNotHeld
@@ -190,7 +195,8 @@ func (l *loadTracker) backlogIsAwaited() bool {
 
 // needsResults reports whether an end is due that must follow the results of all asynchronous calls.
 func (l *loadTracker) needsResults() bool {
-	return l.load.due() || (l.backlog.due() && l.backlogIsAwaited())
+	awaitedBacklogIsDue := l.backlog.due() && l.backlogIsAwaited()
+	return l.load.due() || awaitedBacklogIsDue
 }
 
 // endInput precedes the operators' EndInput. A load that has arrived counts as forwarded, because End will imply it.
@@ -204,6 +210,7 @@ func (l *loadTracker) endInput() {
 func (l *loadTracker) lastElements() []Kind {
 	switch {
 	case l.backlog.owed() && l.loaded():
+		// The load is complete, but may not have been sent yet, and End no longer implies it after Drained.
 		return []Kind{Loaded, Drained, End}
 	case l.backlog.owed() || l.load.owed():
 		return []Kind{Drained, End}
