@@ -104,7 +104,8 @@ func (c aggregatingCodec) Decode(src []byte) (Batch, error) {
 }
 
 func newBatchCodec(name string, layout *Layout, customs map[reflect.Type]wire.Custom) (BatchCodec, error) {
-	c, types := &batchCodec{edge: name, free: freeListUpTo(layout, 0)}, []*erased.Type{layout.Records}
+	c := &batchCodec{edge: name, free: freeListUpTo(layout, 0)}
+	types := []*erased.Type{layout.Records}
 	if layout.Keys != nil {
 		types = []*erased.Type{erased.Of[uint32](), layout.Keys, layout.Records}
 	}
@@ -147,7 +148,9 @@ func (c *batchCodec) Append(dst []byte, batch Batch) ([]byte, error) {
 	if !ok || !b.Layout.equals(c.free.layout) || b.Len() > maxWireRecords {
 		return dst, fmt.Errorf("%s cannot send a batch of another type or of %d records", c.edge, batch.Len())
 	}
-	out, all := appendTimes(binary.AppendUvarint(dst, uint64(b.Len())), b.Times), b.columns()
+	out := binary.AppendUvarint(dst, uint64(b.Len()))
+	out = appendTimes(out, b.Times)
+	all := b.columns()
 	for i, values := range all[len(all)-len(c.columns):] {
 		var err error
 		if out, err = c.columns[i].codec.Append(out, values.RawFirst(), b.Len()); err != nil {
@@ -157,8 +160,15 @@ func (c *batchCodec) Append(dst []byte, batch Batch) ([]byte, error) {
 	return out, nil
 }
 
+// equals reports whether two layouts have the same types of records and of keys.
 func (l *Layout) equals(o *Layout) bool {
-	return l.Records.Reflect == o.Records.Reflect && (l.Keys == nil) == (o.Keys == nil) && (l.Keys == nil || l.Keys.Reflect == o.Keys.Reflect)
+	if l.Records.Reflect != o.Records.Reflect {
+		return false
+	}
+	if l.Keys == nil || o.Keys == nil {
+		return l.Keys == o.Keys
+	}
+	return l.Keys.Reflect == o.Keys.Reflect
 }
 
 func (c *batchCodec) Decode(src []byte) (Batch, error) {
@@ -172,16 +182,19 @@ func (c *batchCodec) Decode(src []byte) (Batch, error) {
 
 func (c *batchCodec) fill(b *Rows, src []byte) (err error) {
 	count, size := binary.Uvarint(src)
+	// Equal times take no bytes, so the length of src does not bound the memory for a corrupt count.
 	if size <= 0 || count > maxWireRecords {
 		return fmt.Errorf("%w: invalid number of records", wire.ErrMalformed)
 	}
-	n, all := int(count), b.columns()
+	n := int(count)
+	all := b.columns()
 	b.Times = slices.Grow(b.Times, n)[:n]
 	if src, err = decodeTimes(src[size:], b.Times); err != nil {
 		return err
 	}
 	for i, values := range all[len(all)-len(c.columns):] {
 		column := c.columns[i]
+		// This precedes the allocation, which a corrupt count could otherwise make large.
 		if n*column.codec.MinSize() > len(src) {
 			return fmt.Errorf("%w: it ends early", wire.ErrMalformed)
 		}
@@ -231,12 +244,13 @@ func decodeTimes(src []byte, times []int64) (rest []byte, err error) {
 	if len(times) == 0 {
 		return src, nil
 	}
-	if len(src) < 9 || len(src)-9 < len(times)*int(src[8]) {
+	const header = 8 + 1 // The lowest time and the width.
+	if len(src) < header || len(src)-header < len(times)*int(src[8]) {
 		return nil, fmt.Errorf("%w: it ends early", wire.ErrMalformed)
 	}
 	low := int64(binary.LittleEndian.Uint64(src))
 	width := int(src[8])
-	src = src[9:]
+	src = src[header:]
 	switch width {
 	case 0:
 		for i := range times {

@@ -39,11 +39,13 @@ func (w *broadcastHashWriter) receive(b *Rows) error {
 		if err := passUpTo(i); err != nil {
 			return err
 		}
+		// The earlier records wait in open batches, which this record must not overtake.
 		w.Flush()
 		for _, target := range w.channels {
 			o := w.free.take(1)
 			o.add(b, i, 1)
-			o.Keys.Len, o.Hashes = 1, append(o.Hashes, 0)
+			o.Keys.Len = 1
+			o.Hashes = append(o.Hashes, 0) // The consumer does not look up the key.
 			w.edge.extract(o, o.Keys, new(int))
 			target.Push(Element{Kind: Data, Batch: o})
 		}

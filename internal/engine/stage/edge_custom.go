@@ -31,9 +31,12 @@ type customWriter struct {
 	open   []*Rows
 	limits []int
 	free   *freeList
-	// selected holds the target of each record of the current batch, or -1 if it is set aside.
+	// selected holds the target of each record of the current batch, or noTarget.
 	selected []int
 }
+
+// noTarget stands for the target of a record that is set aside.
+const noTarget = -1
 
 func (w *customWriter) Receiver() *Receiver {
 	return &Receiver{Receive: w.receive, connected: func(edge Connection) { w.producer = edge.From }}
@@ -44,7 +47,7 @@ func (w *customWriter) receive(b *Rows) error {
 		return err
 	}
 	for i, t := range w.selected {
-		if t < 0 {
+		if t == noTarget {
 			continue
 		}
 		o := w.open[t]
@@ -68,7 +71,8 @@ func (w *customWriter) receive(b *Rows) error {
 // consumer could not find them again, because the function need not be deterministic.
 func (w *customWriter) selectTargets(b *Rows) error {
 	c := w.producer
-	for w.selected = w.selected[:0]; ; w.selected = append(w.selected, -1) {
+	w.selected = w.selected[:0]
+	for {
 		err := CallUser(func() error { return w.partition(b) }, !c.Failures.SetAside)
 		if err == nil {
 			return nil
@@ -81,6 +85,7 @@ func (w *customWriter) selectTargets(b *Rows) error {
 		if r.Err != nil {
 			return fmt.Errorf("output of operator %q: %w", c.Operator, c.Describe(r, true))
 		}
+		w.selected = append(w.selected, noTarget) // partition resumes after this record.
 	}
 }
 

@@ -56,7 +56,8 @@ func NewHashEdge[K comparable, T any](key func(T) K) *HashEdge {
 
 // normalizeKeys makes hash normalize the keys first, so that consumers can compare them with ==.
 func (e *HashEdge) normalizeKeys() {
-	hash, t := e.hash, e.layout.Keys
+	hash := e.hash
+	t := e.layout.Keys
 	e.normalize = keygroup.Normalizer(t.Reflect)
 	if e.normalize == nil {
 		return
@@ -89,7 +90,8 @@ func (e *HashEdge) Hashes(records erased.Slice) []uint32 {
 
 // KeysAndHashes is Hashes for a caller that also needs the keys.
 func (e *HashEdge) KeysAndHashes(records erased.Slice) (erased.Slice, []uint32) {
-	keys, hashes := e.keysOf(&Rows{Layout: e.layout, Vals: records}), make([]uint32, records.Len)
+	keys := e.keysOf(&Rows{Layout: e.layout, Vals: records})
+	hashes := make([]uint32, records.Len)
 	e.hash(keys, hashes)
 	return keys, hashes
 }
@@ -113,11 +115,13 @@ func (e *HashEdge) newWriter(targets []Channel, maxParallelism int) *hashWriter 
 	}
 	table := keygroup.Table(len(targets), maxParallelism)
 	if len(targets) >= manyTargets {
-		w.targetOf, table = table, keygroup.Table(len(targets), len(targets))
+		w.targetOf = table
+		table = keygroup.Table(len(targets), len(targets)) // This maps each target to itself.
 	}
 	w.laneOf = make([]*lane, len(table))
 	for i, t := range table {
-		w.laneOf[i], w.lanes[t].target = &w.lanes[t], int(t)
+		w.laneOf[i] = &w.lanes[t]
+		w.lanes[t].target = int(t)
 	}
 	return w
 }
@@ -181,9 +185,11 @@ func (w *hashWriter) receive(b *Rows) error {
 func (w *hashWriter) hashKeys(b *Rows) error {
 	n := b.Len()
 	if w.keys.Cap < n {
-		w.keys, w.hashes = w.edge.layout.Keys.Make(n), make([]uint32, n)
+		w.keys = w.edge.layout.Keys.Make(n)
+		w.hashes = make([]uint32, n)
 	}
-	w.keys.Len, w.hashes = n, w.hashes[:n]
+	w.keys.Len = n
+	w.hashes = w.hashes[:n]
 	if err := w.computeKeys(b); err != nil {
 		return err
 	}
@@ -207,10 +213,10 @@ func (w *hashWriter) route(b *Rows, keys erased.Slice, hashes []uint32) {
 		var l *lane
 		i, l = w.edge.scatter(w, b, keys, hashes, i)
 		switch {
-		case l == nil:
-		case l.limit == 0:
+		case l == nil: // All records are copied.
+		case l.limit == 0: // The lane has no open batch.
 			w.begin(l)
-		case l.limit < l.full:
+		case l.limit < l.full: // The batch was begun too small, and its consumer wants more records.
 			w.attach(l, w.free.reserve(w.detach(l), 1))
 		default:
 			w.push(l)
@@ -226,8 +232,13 @@ func (w *hashWriter) route(b *Rows, keys erased.Slice, hashes []uint32) {
 // stores, and the lane one record ahead, because a processor that does not speculate past stores
 // would otherwise wait for each of these loads in turn.
 func scatter[K comparable, T any](w *hashWriter, b *Rows, keyColumn erased.Slice, hashes []uint32, from int) (next int, stopped *lane) {
-	vals, laneOf := Vals[T](b), w.laneOf
-	times, keys, hashes, following := b.Times[:len(vals)], erased.Values[K](keyColumn)[:len(vals)], hashes[:len(vals)], w.groups[1:len(vals)+1]
+	vals := Vals[T](b)
+	laneOf := w.laneOf
+	// Equal lengths let the compiler omit the bounds checks of these columns.
+	times := b.Times[:len(vals)]
+	keys := erased.Values[K](keyColumn)[:len(vals)]
+	hashes = hashes[:len(vals)]
+	following := w.groups[1 : len(vals)+1]
 	nextLane := laneOf[w.groups[from]]
 	for i := uint(from); i < uint(len(vals)); i++ {
 		l := nextLane
@@ -236,8 +247,10 @@ func scatter[K comparable, T any](w *hashWriter, b *Rows, keyColumn erased.Slice
 		if n >= limit {
 			return int(i), l
 		}
-		val, time := (*T)(unsafe.Add(l.vals, n*unsafe.Sizeof(vals[0]))), (*int64)(unsafe.Add(l.times, n*8))
-		key, hash := (*K)(unsafe.Add(l.keys, n*unsafe.Sizeof(keys[0]))), (*uint32)(unsafe.Add(l.hashes, n*4))
+		val := (*T)(unsafe.Add(l.vals, n*unsafe.Sizeof(vals[0])))
+		time := (*int64)(unsafe.Add(l.times, n*8))
+		key := (*K)(unsafe.Add(l.keys, n*unsafe.Sizeof(keys[0])))
+		hash := (*uint32)(unsafe.Add(l.hashes, n*4))
 		l.n = n + 1
 		*val = vals[i]
 		*time = times[i]
@@ -255,9 +268,11 @@ func (w *hashWriter) begin(l *lane) {
 	o := w.free.begin(full)
 	l.full = uintptr(full)
 	w.attach(l, o)
-	if n, records, keys := int(min(l.limit, w.lastSize)), o.Layout.Records, o.Layout.Keys; !records.Pointers && !keys.Pointers {
+	records, keys := o.Layout.Records, o.Layout.Keys
+	if !records.Pointers && !keys.Pointers {
 		// The batch is still in the cache of its last consumer. Clearing whole cache lines takes them
 		// over much faster than the single stores of scatter would.
+		n := int(min(l.limit, w.lastSize))
 		records.ClearRange(o.Vals, 0, n)
 		clear(o.Times[:n])
 		keys.ClearRange(o.Keys, 0, n)
@@ -268,8 +283,10 @@ func (w *hashWriter) begin(l *lane) {
 // attach makes o the open batch of a lane.
 func (w *hashWriter) attach(l *lane, o *Rows) {
 	w.open[l.target] = o
-	l.vals, l.times = o.Vals.RawFirst(), unsafe.Pointer(unsafe.SliceData(o.Times))
-	l.keys, l.hashes = o.Keys.RawFirst(), unsafe.Pointer(unsafe.SliceData(o.Hashes))
+	l.vals = o.Vals.RawFirst()
+	l.times = unsafe.Pointer(unsafe.SliceData(o.Times))
+	l.keys = o.Keys.RawFirst()
+	l.hashes = unsafe.Pointer(unsafe.SliceData(o.Hashes))
 	l.limit = min(l.full, uintptr(o.Vals.Cap))
 }
 
@@ -284,8 +301,11 @@ func (w *hashWriter) detach(l *lane) *Rows {
 }
 
 func (w *hashWriter) push(l *lane) {
-	t, o := l.target, w.detach(l)
-	w.open[t], *l, w.lastSize = nil, lane{target: t}, l.n
+	t := l.target
+	o := w.detach(l)
+	w.lastSize = l.n
+	w.open[t] = nil
+	*l = lane{target: t}
 	w.free.push(w.channels[t], o)
 }
 

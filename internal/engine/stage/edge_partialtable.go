@@ -42,11 +42,13 @@ type partialTable struct {
 }
 
 func (t *partialTable) advance(watermark int64) {
-	t.fired, t.recent = max(t.fired, watermark), [2]window.Span{}
+	t.fired = max(t.fired, watermark)
+	t.recent = [2]window.Span{} // The windows of these slices may fire now.
 }
 
 // step returns the number of records to add between two checks of the bounds.
 func (t *partialTable) step() int {
+	// A full batch of accumulators that grow, or that are this large, could exceed maxPartialBytes by itself.
 	if t.flat || t.rows.Layout.Records.Size > maxPartialBytes/batchMax {
 		return 64
 	}
@@ -77,11 +79,21 @@ func findKnown[K comparable](t *partialTable, keys []K, hashes []uint32, times [
 	hashes = hashes[:len(keys)]
 	times = times[:len(keys)]
 	rows = rows[:len(keys)]
-	start, length := t.recent[0].Start, uint64(t.recent[0].End-t.recent[0].Start)
-	slots, known, knownTimes, offset := t.slots, erased.Values[K](t.rows.Keys), t.rows.Times[:t.rows.Keys.Len], slotOffset(start)
+	start := t.recent[0].Start
+	length := uint64(t.recent[0].End - t.recent[0].Start)
+	slots := t.slots
+	known := erased.Values[K](t.rows.Keys)
+	knownTimes := t.rows.Times[:t.rows.Keys.Len]
+	offset := slotOffset(start)
 	for ; uint(i) < uint(len(keys)); i++ {
 		row := slots[uint16(hashes[i])+offset] - 1
-		if uint64(times[i]-start) >= length || int(row) >= len(known) || uint64(knownTimes[row]-start) >= length || known[row] != keys[i] {
+		// An unsigned comparison tests both ends of the slice at once. An empty slot has given noRow, which is beyond
+		// all rows.
+		if uint64(times[i]-start) >= length || int(row) >= len(known) {
+			break
+		}
+		// The slot may hold the row of another slice or of another key.
+		if uint64(knownTimes[row]-start) >= length || known[row] != keys[i] {
 			break
 		}
 		rows[i] = row
@@ -121,9 +133,12 @@ func findRow[K comparable](t *partialTable, key K, hash uint32, ts int64) (row u
 
 // addRow completes the row whose key has been appended.
 func (t *partialTable) addRow(slot uint16, hash uint32, ts int64) uint16 {
-	r, row := &t.rows, t.rows.Len()
-	t.slots[slot], t.slotOf = uint16(row+1), append(t.slotOf, slot)
-	r.Hashes, r.Times = append(r.Hashes, hash), append(r.Times, ts)
+	r := &t.rows
+	row := r.Len()
+	t.slots[slot] = uint16(row + 1)
+	t.slotOf = append(t.slotOf, slot)
+	r.Hashes = append(r.Hashes, hash)
+	r.Times = append(r.Times, ts)
 	r.Layout.Records.Append(&r.Vals, t.zero)
 	t.bytes += int(r.Layout.Records.Size)
 	t.init(r.PartialAcc(row))
@@ -139,13 +154,15 @@ func (t *partialTable) measure(rows []uint16) {
 	for _, row := range rows {
 		if row != noRow {
 			size := cap(*erased.As[[]byte](t.rows.PartialAcc(int(row))))
-			t.bytes, t.sizes[row] = t.bytes+size-t.sizes[row], size
+			t.bytes += size - t.sizes[row]
+			t.sizes[row] = size
 		}
 	}
 }
 
 // reset removes all rows. The bytes of flat accumulators belong to the consumers.
 func (t *partialTable) reset() {
+	// Clearing only the used slots keeps the flush of a few rows cheap.
 	for _, slot := range t.slotOf {
 		t.slots[slot] = 0
 	}

@@ -26,13 +26,19 @@ const (
 	roundRecords = 1 << 18
 	// A pause is counted in records, and grows with each round that fails. A writer begins with a pause,
 	// in which the consumers measure their pace.
-	minPause, maxPause = 1 << 12, 1 << 22
+	minPause = 1 << 12
+	maxPause = 1 << 22
+	// pauseGrowth is high, because the failed rounds of a short run whose keys do not repeat add up. With a factor
+	// of 4, they took 3% of such a run.
+	pauseGrowth = 16
 	// minRepeats is the average number of records from which a partial aggregate is cheaper than they are.
 	// A flat accumulator must also be allocated.
-	minRepeats, minFlatRepeats = 4, 16
+	minRepeats     = 4
+	minFlatRepeats = 16
 	// A function that takes slowAdd per record in slowSteps successive steps belongs to the consumer,
 	// which may have more subtasks.
-	slowAdd, slowSteps = 2 * time.Microsecond, 8
+	slowAdd   = 2 * time.Microsecond
+	slowSteps = 8
 )
 
 // Partial is the aggregate of some records of one key and slice. Its event time is their latest.
@@ -89,14 +95,16 @@ func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows wind
 		HashEdge: e, partials: partials, windows: windows, aggregator: a, findRows: findRows[K],
 		init: func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) },
 		add: func(w *aggregatingWriter, b *Rows, to int) error {
-			vals, partials := Vals[T](b)[:to], erased.Values[Partial[Acc]](w.table.rows.Vals)
+			vals := Vals[T](b)[:to]
+			partials := erased.Values[Partial[Acc]](w.table.rows.Vals)
 			for i := uint(w.at); i < uint(len(vals)); i++ {
 				row := w.rows[i]
 				if row == noRow {
 					continue
 				}
 				p, latest := &partials[row], &w.table.rows.Times[row]
-				w.at, *latest = int(i), max(*latest, b.Times[i])
+				w.at = int(i)
+				*latest = max(*latest, b.Times[i])
 				p.Records++
 				if err := a.Add(&p.Acc, vals[i]); err != nil {
 					return err
@@ -182,8 +190,8 @@ func (w *aggregatingWriter) setConnection(edge Connection) {
 
 func (w *aggregatingWriter) receive(b *Rows) error {
 	n := b.Len()
-	if w.round.pauses(n) || !w.idleness.rejoined(w.channels) || w.diverts() && !w.passesScreen(b) {
-		w.sendPartials()
+	if !w.mayAggregate(b) {
+		w.sendPartials() // They hold earlier records, which b must not overtake.
 		return w.hashWriter.receive(b)
 	}
 	if err := w.hashKeys(b); err != nil {
@@ -211,9 +219,23 @@ func (w *aggregatingWriter) receive(b *Rows) error {
 	return nil
 }
 
+// mayAggregate reports whether the records of b may join partial aggregates. It counts b towards a pause.
+func (w *aggregatingWriter) mayAggregate(b *Rows) bool {
+	if w.round.pauses(b.Len()) {
+		return false
+	}
+	// A consumer that does not count the writer's watermark may have fired any window.
+	if !w.idleness.rejoined(w.channels) {
+		return false
+	}
+	// The consumer can divert only a record that it receives unchanged.
+	return !w.diverts() || w.passesScreen(b)
+}
+
 // passesScreen reports whether the consumer would divert no record of b because of a user function.
 func (w *aggregatingWriter) passesScreen(b *Rows) bool {
-	check, zero := w.node.Failures.Checks[0].Run, w.edge.layout.Keys.New()
+	check := w.node.Failures.Checks[0].Run
+	zero := w.edge.layout.Keys.New()
 	return CallUser(func() error {
 		for i := range b.Len() {
 			w.edge.confirmZero(zero, b.Val(i)) // This calls the key function.
@@ -237,9 +259,12 @@ func (w *aggregatingWriter) aggregate(b *Rows, from, to int) error {
 		w.sendRest(b, from, to)
 	}
 	w.at = from
-	began, rows := time.Now(), w.rows[from:to]
+	began := time.Now()
+	rows := w.rows[from:to]
 	add := func(to int) error { return CallUser(func() error { return w.aggregating.add(w, b, to) }, true) }
 	err := add(to)
+	// A partial sum begins at zero, so it can overflow although the sum of the window does not. The writer then sends
+	// all partial aggregates, and adds the failed record to an empty one. If that fails too, the record is at fault.
 	for rest := remainder(w.aggregating.aggregator, err); rest != nil; rest = remainder(w.aggregating.aggregator, err) {
 		w.sendPartials()
 		rows = w.rows[w.at:to]
@@ -247,6 +272,8 @@ func (w *aggregatingWriter) aggregate(b *Rows, from, to int) error {
 		if err = add(w.at + 1); err != nil {
 			break
 		}
+		// The parts of an accumulator that precede the failed sum have been sent with the record, and must not hold it
+		// twice.
 		rest(w.table.rows.PartialAcc(int(rows[0])))
 		*w.table.rows.PartialRecords(int(rows[0])) = 0 // The previous partial aggregate has counted the record.
 		w.at++
@@ -300,6 +327,7 @@ func (w *aggregatingWriter) sendPartials() {
 	}
 	w.round.partials += r.Len()
 	w.round.hottest += int(most) - 1
+	// Records and partial aggregates have separate open batches. These two flushes keep the order between them.
 	w.hashWriter.Flush()
 	w.partials.route(r, r.Keys, r.Hashes)
 	w.partials.Flush()
@@ -376,9 +404,10 @@ func (r *round) end(flat bool, targets int) {
 	saves := r.partials*repeats+r.skipped < r.records
 	// A key with half of the records, or with the share of two consumers, would be the bottleneck.
 	hot := r.hottest*max(targets, 4) >= 2*r.records
-	if (saves || hot) && r.slow < slowSteps {
+	pays := saves || hot
+	if pays && r.slow < slowSteps {
 		*r = round{nextPause: minPause}
 	} else {
-		*r = round{pause: r.nextPause, nextPause: min(16*r.nextPause, maxPause)}
+		*r = round{pause: r.nextPause, nextPause: min(pauseGrowth*r.nextPause, maxPause)}
 	}
 }

@@ -48,10 +48,12 @@ func newFreeList(layout *Layout, targets []Channel) *freeList {
 }
 
 func freeListUpTo(layout *Layout, capacity int) *freeList {
-	l, shape := &freeList{layout: layout, capacity: capacity}, batchShape{records: layout.Records.Reflect, capacity: capacity}
+	l := &freeList{layout: layout, capacity: capacity}
+	shape := batchShape{records: layout.Records.Reflect, capacity: capacity}
 	if layout.Keys != nil {
 		shape.keys = layout.Keys.Reflect
 	}
+	// The list has at least one size, even if its capacity is below minBatchCapacity.
 	for ; len(l.sizes) == 0 || shape.capacity >= minBatchCapacity; shape.capacity /= 2 {
 		l.sizes = append(l.sizes, batchSize{shape.capacity, shape.pool()})
 	}
@@ -66,12 +68,14 @@ func (l *freeList) take(n int) *Rows {
 	}
 	size := l.sizes[i]
 	if b, ok := size.pool.Get().(*Rows); ok {
+		// The pool is shared, so the batch may come from another edge with the same types.
 		b.Layout = l.layout
 		return b
 	}
 	b := &Rows{Layout: l.layout, Vals: l.layout.Records.Make(size.capacity), Times: make([]int64, 0, size.capacity), home: size.pool}
 	if keys := l.layout.Keys; keys != nil {
-		b.Keys, b.Hashes = keys.Make(size.capacity), make([]uint32, 0, size.capacity)
+		b.Keys = keys.Make(size.capacity)
+		b.Hashes = make([]uint32, 0, size.capacity)
 	}
 	return b
 }
