@@ -143,6 +143,7 @@ func (c *Context) current(err error) (r BadRecord, ok bool) {
 	switch cur := &c.Current; {
 	case cur.Stored.Value != nil:
 		r = BadRecord{Value: cur.Stored.Value, Partner: cur.Stored.Partner, EventTime: cur.Stored.EventTime}
+		// A nil pointer in an interface is not nil, and content would dereference it.
 		if r.Partner != nil && reflect.ValueOf(r.Partner).IsNil() {
 			r.Partner = nil
 		}
@@ -153,7 +154,8 @@ func (c *Context) current(err error) (r BadRecord, ok bool) {
 	default:
 		return r, false
 	}
-	r.Operator, r.Err = c.Operator, err
+	r.Operator = c.Operator
+	r.Err = err
 	if c.runsForKey() {
 		r.Key = c.running.Key()
 	}
@@ -175,13 +177,23 @@ func (c *Context) withRecord(err error, byRecord bool) error {
 	if !ok {
 		return err
 	}
-	// An operator without keys can divert each failure of its function.
-	divertible := byRecord && (!c.runsForKey() || c.Current.InTry || c.Current.Stored.Value != nil || c.failsScreen(r))
+	divertible := byRecord && c.couldDivert(r)
 	e := newRecordError(r, &c.Failures, divertible)
 	if byRecord && !divertible {
 		e.note += "; this failure cannot be set aside, so if it repeats, correct the job and start it again"
 	}
 	return e
+}
+
+// couldDivert reports whether the operator could have diverted r, on which it has failed, if it had an output for that.
+func (c *Context) couldDivert(r BadRecord) bool {
+	// An operator without keys can divert each failure of its function.
+	if !c.runsForKey() {
+		return true
+	}
+	// A keyed operator can go on only after a failure within Try, or one that its screen finds before any state changes.
+	inTry := c.Current.InTry || c.Current.Stored.Value != nil
+	return inTry || c.failsScreen(r)
 }
 
 // Describe returns the error for a record that is not the current record. divertible is false if the

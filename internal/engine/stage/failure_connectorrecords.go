@@ -37,7 +37,8 @@ func NewConnectorRecords(operator string, f *graph.Failures, limit *Limit, diver
 	c.HasDir = f.SetAside
 	c.Table.Value = f.Table
 	c.Topic.Value = f.Topic
-	c.SetAside, c.CheckLimit = c.setAside, c.skipLimit.Check
+	c.SetAside = c.setAside
+	c.CheckLimit = c.skipLimit.Check
 	return c
 }
 
@@ -48,6 +49,7 @@ type SetAsideNow func(context.Context, connector.CommitterContext, BadRecord) er
 func NewCommitterRecords(n *graph.Node, committer connector.CommitterContext, now func() int64) *ConnectorRecords {
 	limit := NewLimit(n, now)
 	c := NewConnectorRecords(n.ID, &n.Failures, limit, func(ctx context.Context, r BadRecord) error {
+		// The record is published at once, so the limit must refuse it beforehand.
 		if err := limit.Check(1); err != nil {
 			return fmt.Errorf("%w; the last cause: %w", err, r.Err)
 		}
@@ -108,6 +110,7 @@ func (c *ConnectorRecords) setAside(ctx context.Context, b jobcontext.BadRecord)
 	}
 	r := BadRecord{Operator: c.Operator, Data: b.Data, Key: b.Key, Split: b.Split, Position: b.Position, EventTime: b.EventTime, Err: b.Err}
 	if b.Record != nil {
+		// BadRecord.Value is a pointer to the record.
 		p := reflect.New(reflect.TypeOf(b.Record))
 		p.Elem().Set(reflect.ValueOf(b.Record))
 		r.Value = p.Interface()

@@ -88,6 +88,7 @@ func (c *Context) try(f func() error, divert func(BadRecord) error) (err error) 
 	if err == nil {
 		err = c.Aborted()
 	}
+	// After a failure the flag stays set, so that the error can say whether the record could be set aside.
 	c.Current.InTry = outer || err != nil
 	return err
 }
@@ -120,7 +121,9 @@ func (c *Context) TryGroup(s Stored, f func() error, divert func(BadRecord) erro
 // CausedByRecord reports whether an error of user code can be the fault of the record. It is false for
 // the failures of the engine that user code passes on.
 func (c *Context) CausedByRecord(err error) bool {
-	ending := c.Aborted() != nil || c.Context != nil && c.Context.Err() != nil
+	// While the task fails or is canceled, user code also fails on good records.
+	canceled := c.Context != nil && c.Context.Err() != nil
+	ending := c.Aborted() != nil || canceled
 	return !ending && causedByRecord(err)
 }
 

@@ -23,7 +23,10 @@ type consumer struct {
 	port int
 }
 
-func (c *consumer) setConnection(edge Connection) { c.node, c.port = edge.Consumer, edge.Port }
+func (c *consumer) setConnection(edge Connection) {
+	c.node = edge.Consumer
+	c.port = edge.Port
+}
 
 func (c *consumer) diverts() bool { return c.node != nil && c.node.Failures.Diverts() }
 
@@ -49,7 +52,8 @@ func (c *consumer) fail(b *Rows, i int, err error, divertible bool) error {
 		return err
 	}
 	r := b.describe(i)
-	r.Operator, r.Err = c.node.ID, err
+	r.Operator = c.node.ID
+	r.Err = err
 	return fmt.Errorf("operator %q: %w", c.node.ID, newRecordError(r, &c.node.Failures, divertible))
 }
 
@@ -60,7 +64,9 @@ func keyText(key any) string { return printable.Line(fmt.Sprint(key)) }
 // computeKeys fills w.keys. It also reports a missing event time for the consumer, because only this
 // stage knows the position of the record.
 func (w *hashWriter) computeKeys(b *Rows) error {
-	diverts, keys := w.diverts(), w.edge.layout.Keys
+	diverts := w.diverts()
+	keys := w.edge.layout.Keys
+	// extract computes all remaining keys and moves w.at, so the loop repeats only after a record has failed.
 	for w.at = 0; w.at < b.Len(); w.at++ {
 		if err := CallUser(func() error { w.edge.extract(b, w.keys, &w.at); return nil }, !diverts); err != nil {
 			if !diverts {
@@ -69,7 +75,9 @@ func (w *hashWriter) computeKeys(b *Rows) error {
 			keys.Clear(keys.At(w.keys, w.at))
 		}
 	}
-	if diverts || b.Origin == nil || w.node == nil || w.node.Failures.CheckTime == nil {
+	// A consumer that diverts checks the times in its screen. Without an origin, this stage knows no position to add.
+	needsTime := w.node != nil && w.node.Failures.CheckTime != nil
+	if diverts || b.Origin == nil || !needsTime {
 		return nil
 	}
 	if i := slices.Index(b.Times, connector.NoTimestamp); i >= 0 {
@@ -118,7 +126,8 @@ func (s *screen) receive(b *Rows) error {
 			if good < i {
 				records.Set(b.Val(good), b.Val(i))
 				keys.Set(b.Key(good), b.Key(i))
-				b.Times[good], b.Hashes[good] = b.Times[i], b.Hashes[i]
+				b.Times[good] = b.Times[i]
+				b.Hashes[good] = b.Hashes[i]
 			}
 			good++
 			continue
@@ -126,14 +135,17 @@ func (s *screen) receive(b *Rows) error {
 		r := b.describe(i)
 		r.Err = keyFailure(err)
 		if hasKey {
-			r.Key, r.Err = keyText(keys.Value(b.Key(i))), err
+			r.Key = keyText(keys.Value(b.Key(i)))
+			r.Err = err
 		}
+		// An unstable key is a fault of the function and not of the record, so it fails the job.
 		if !errors.Is(err, errUnstableKey) && s.context.CausedByRecord(err) {
 			err = s.context.Divert(r)
 		}
 		if err != nil {
 			return s.fail(b, i, err, false)
 		}
+		// The operator counts only the records that reach it.
 		s.context.Metrics.RecordsIn.Add(1)
 	}
 	if bad := b.Len() - good; bad > 0 {

@@ -64,7 +64,11 @@ func (l *Limit) Add(n int64) error {
 
 // Check returns the error of Add if Add has ever failed, or would fail for n records.
 func (l *Limit) Check(n int64) error {
-	if l == nil || n == 0 && !l.exceeded.Load() {
+	if l == nil {
+		return nil
+	}
+	// This check follows each call of a connector, so it avoids the lock that all subtasks share.
+	if n == 0 && !l.exceeded.Load() {
 		return nil
 	}
 	l.mu.Lock()

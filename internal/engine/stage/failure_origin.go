@@ -31,6 +31,7 @@ type expansion struct {
 }
 
 func (e *expansion) Locate(i int) (split, position string) {
+	// The origin is the last input record whose results begin at or before this record.
 	after, _ := slices.BinarySearch(e.starts, e.passed+i+1)
 	if after == 0 { // The record was emitted before the input batch.
 		return "", ""

@@ -61,6 +61,7 @@ var libraries = []string{
 func panicSite(keyed bool) (site string, inEngine bool) {
 	pcs := make([]uintptr, 64)
 	n := runtime.Callers(2, pcs)
+	// A full buffer may have cut off the stack.
 	for ; n == len(pcs); n = runtime.Callers(2, pcs) {
 		pcs = make([]uintptr, 4*n)
 	}
@@ -69,7 +70,9 @@ func panicSite(keyed bool) (site string, inEngine bool) {
 	for raised, more := false, true; more; {
 		var f runtime.Frame
 		f, more = frames.Next()
-		if raised = raised || f.Function == "runtime.gopanic"; raised && !hasPrefix(f.Function, "runtime.", "internal/") {
+		// The frames up to gopanic are those of the deferred call, and not of the code that has panicked.
+		raised = raised || f.Function == "runtime.gopanic"
+		if raised && !hasPrefix(f.Function, "runtime.", "internal/") {
 			stack = append(stack, f)
 		}
 	}

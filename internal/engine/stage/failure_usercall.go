@@ -16,6 +16,7 @@ func callUser(f func() error, withStack, keyed bool) (err error) {
 		if returned {
 			return
 		}
+		// The panic is classified before recover, so that one of the engine goes on with its own stack.
 		site, inEngine := panicSite(keyed)
 		if inEngine {
 			return

@@ -173,7 +173,12 @@ type Histogram struct {
 	blocks [histogramBuckets / histogramBlock]atomic.Pointer[[histogramBlock]atomic.Int64]
 }
 
-const histogramBuckets, histogramBlock = 64 * 8, 32
+const (
+	// histogramBuckets has 8 buckets for each power of two.
+	histogramBuckets = 64 * 8
+	// histogramBlock is the number of buckets that are allocated together.
+	histogramBlock = 32
+)
 
 func (h *Histogram) addTo(bucket int, n int64) {
 	block := &h.blocks[bucket/histogramBlock]
@@ -192,6 +197,8 @@ func (h *Histogram) count(bucket int) int64 {
 
 // Add counts a duration in nanoseconds.
 func (h *Histogram) Add(nanos int64) {
+	// The highest bit selects the power of two, and the three bits below it select the bucket. A smaller number lacks
+	// those bits.
 	if nanos < 8 {
 		nanos = 8
 	}
@@ -218,6 +225,7 @@ func (h *Histogram) Quantile(q float64) int64 {
 		rank -= h.count(i)
 		if rank <= 0 && total > 0 {
 			exp, sub := i/8, i%8
+			// The bucket begins at (8+sub)/8 times its power of two, and ends an eighth later.
 			return int64(sub+9) << exp >> 3
 		}
 	}

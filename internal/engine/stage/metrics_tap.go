@@ -87,7 +87,8 @@ func (c *Connection) receive(b *Rows) (err error) {
 		return c.Receiver.Receive(b)
 	}
 	c.To.enter()
-	c.To.Current.Batch, c.To.Current.Index = b, NoRecord
+	c.To.Current.Batch = b
+	c.To.Current.Index = NoRecord
 	err = c.Receiver.Receive(b)
 	c.To.Current.Batch = nil
 	c.From.enter()

@@ -30,7 +30,8 @@ func WaitingIn(subtasks []*Metrics) (all WaitingRecords) {
 			continue
 		}
 		if all.Records == 0 || w.Since < all.Since {
-			all.Since, all.Cause = w.Since, w.Cause
+			all.Since = w.Since
+			all.Cause = w.Cause
 		}
 		all.Keys += w.Keys
 		all.Records += w.Records

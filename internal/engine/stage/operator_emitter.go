@@ -71,15 +71,18 @@ func (e *Emitter) borrow() {
 	if e.lender == nil {
 		e.lender = new(Rows)
 	}
-	e.rows.Vals, e.rows.Times = e.lender.Vals, e.lender.Times
+	e.rows.Vals = e.lender.Vals
+	e.rows.Times = e.lender.Times
 }
 
 // giveBack undoes borrow. The batch must be empty.
 func (e *Emitter) giveBack() {
-	e.lender.Vals, e.lender.Times = e.rows.Vals, e.rows.Times
+	e.lender.Vals = e.rows.Vals
+	e.lender.Times = e.rows.Times
 	e.spare.Put(e.lender)
 	e.lender = nil
-	e.rows.Vals, e.rows.Times = erased.Slice{}, nil
+	e.rows.Vals = erased.Slice{}
+	e.rows.Times = nil
 }
 
 // Out is an Emitter of records of the type T.
@@ -149,6 +152,7 @@ func (e *Emitter) pass() {
 }
 
 func (e *Emitter) deliver(b *Rows) {
+	// Emit cannot return an error, so its caller may go on emitting. The task is failing, and passes on nothing more.
 	if e.err != nil {
 		return
 	}

@@ -53,6 +53,7 @@ func (c *Context) countBadRecord() error {
 // endRepeating notes that all repeated rows have passed the operator.
 func (p *TablePlan) endRepeating() {
 	if p.Repeating && p.Recounts {
+		// The functions have run on all rows again, so this count replaces the restored one.
 		p.Stored.SetAside = p.excused
 	}
 	p.Repeating = false
@@ -60,10 +61,12 @@ func (p *TablePlan) endRepeating() {
 
 // atBarrier returns the subtask's part of snapshot.Operator.Table.
 func (p *TablePlan) atBarrier() snapshot.Table {
+	// Without a reload, the repeated rows precede every barrier.
 	if !p.AwaitsReload {
 		p.endRepeating()
 	}
 	stored := p.Stored
+	// A negative number stands for snapshot.UnknownSetAside, and must stay unknown.
 	if stored.SetAside >= 0 {
 		stored.SetAside += p.counted
 	}
