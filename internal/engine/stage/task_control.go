@@ -136,7 +136,7 @@ func (t *Task) handleMessages() error {
 
 // mustWait reports whether the source has to emit something before the task can handle a message.
 func (t *Task) mustWait(l message) bool {
-	// Only these two messages cut the output of a source. No other task receives them, so t.source is set below.
+	// Only these two messages cut the output of a source. No other task receives them, so t.source is not nil.
 	if l.trigger == nil && !l.drain {
 		return false
 	}

@@ -16,7 +16,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 	if t.Gate.isClosed() && !t.source.Pending() { // A barrier waits for the pending records.
 		return full, nil
 	}
-	t.unpause() // The gate is open, and Unpaused must precede the first records.
+	t.unpause() // Unpaused must precede the first records.
 	st, forward, err := t.source.Poll()
 	if err != nil {
 		return worked, err
