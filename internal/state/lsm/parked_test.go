@@ -15,11 +15,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/ordered/memtree"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/state"
 )
 
 func parkingDisk(t *testing.T, fs vfs.FS, bytes int64) *Disk {
@@ -311,5 +313,33 @@ func TestSmallChangesAreStoredAsSuch(t *testing.T) {
 		if (tier.parked != nil) != parks || written > limit {
 			t.Errorf("parked %v: %d checkpoints have written %d bytes for a state of %d", tier.parked != nil, checkpoints, written, size)
 		}
+	}
+}
+
+// The values that a small cache keeps would hold a part of every chunk of the arena.
+func TestIdleStoreReturnsItsArena(t *testing.T) {
+	const budget, keys = 16 << 20, 60_000
+	pool := memory.NewPool(0)
+	defer pool.Close()
+	cur := &entry.Cursor{}
+	reg := state.NewRegistry("op").Bind(cur)
+	text := state.ValueIn[string](reg, "text")
+	d, b := parkingDisk(t, vfs.NewMem(), 16<<20), memory.NewBudget(budget, 100)
+	s, err := heap.New[int64](heap.Options{
+		Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool,
+		Tier: d.LazyTier("op"), Share: b.Share(),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	eachKey(s, 0, keys, func(int64) { err = errors.Join(err, text.Set(strings.Repeat("x", 150))) })
+	before := pool.InUse()
+	for range 15 {
+		b.Share().Add(budget / 16)
+	}
+	s.Core().Cache().ReturnMemory()
+	if after := pool.InUse(); err != nil || before < budget/2 || after > budget/8 {
+		t.Errorf("of %d bytes, the store takes %d alone and %d as one of 16; error %v", budget, before, after, err)
 	}
 }
