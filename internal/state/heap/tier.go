@@ -182,7 +182,6 @@ type Cache struct {
 	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
 	// fetch for them, backed by keyBuf, and found their new entries.
 	missing []int
-	order   []uint64
 	keyBuf  []byte
 	keys    [][]byte
 	found   []entry.Ptr

@@ -72,25 +72,8 @@ func (c *Cache) sortMissing(hashes []uint32) {
 		}
 		return bytes.Compare(c.store.batchKey(i), c.store.batchKey(j))
 	}
-	c.presortMissing(hashes)
 	slices.SortFunc(m, compare)
 	c.missing = slices.CompactFunc(m, func(i, j int) bool { return compare(i, j) == 0 })
-}
-
-// presortMissing sorts the missing keys by key group and hash, as plain integers, which is several times as
-// fast as a sort by a function. It does nothing if the batch's indexes do not fit beside the hashes.
-func (c *Cache) presortMissing(hashes []uint32) {
-	if len(hashes) > math.MaxUint16 {
-		return
-	}
-	c.order = resize(c.order, len(c.missing))
-	for k, i := range c.missing {
-		c.order[k] = uint64(c.store.batch[i])<<48 | uint64(hashes[i])<<16 | uint64(i)
-	}
-	slices.Sort(c.order)
-	for k, x := range c.order {
-		c.missing[k] = int(uint16(x))
-	}
 }
 
 // batchKey returns the encoding of the batch's key i.
