@@ -61,7 +61,10 @@ func (c *Cache) halve(g int) bool {
 	if t.used > c.store.limit(size) {
 		c.store.stopDeltas()
 		c.batch += batchStep // the last batch is over
-		c.thin(g, c.store.limit(size))
+		c.spared = 0
+		c.evict(g, t.used-c.store.limit(size))
+		c.spared = entry.Displaced
+		c.commitEvictions()
 	}
 	if t.used > c.store.limit(size) {
 		return false
@@ -69,24 +72,6 @@ func (c *Cache) halve(g int) bool {
 	c.store.removeEmpties() // Evictions have listed positions of the large table.
 	c.store.resize(g, size)
 	return true
-}
-
-// thin evicts entries until at most keep are left, evenly from all parts of a table. The hand empties whole
-// pages instead, and the entries of the other pages would cluster in a smaller table.
-func (c *Cache) thin(g int, keep uint32) {
-	t := &c.store.tables[g]
-	for pos, kept := uint32(0), uint64(0); pos < t.size; {
-		if p := c.store.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
-			// One position stays free for the heavy key.
-			if kept >= uint64(pos)*uint64(keep-1)/uint64(t.size) && !c.spillIdle(g, pos, false) && !c.isHeavy(p) {
-				c.evictAt(g, pos)
-				continue // another entry may have moved here
-			}
-			kept++
-		}
-		pos++
-	}
-	c.commitEvictions()
 }
 
 // vacateArena empties the cache if the arena is far above its limit. Blocks never move, so the few entries
