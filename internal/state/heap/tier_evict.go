@@ -113,16 +113,11 @@ func (c *Cache) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 	if pages := len(t.array.pages); len(b.visited) != pages {
 		b.visited, b.hand = make([]uint32, pages), 0
 	}
-	spare := n * sparedPerEviction
 	for left := 2 * t.size; left > 0 && evicted < n; left-- {
 		pos := b.hand & (t.size - 1) // With a tier, the size is a power of 2.
 		p := c.store.at(t, pos)
 		switch m := c.store.metaOf(p); {
 		case *entry.Bits(p)&(entry.Used|c.spared) != entry.Used || !c.isIdle(m, b.visited[pos>>pageShift]) || kept && c.isDirty(m):
-		case spare > 0 && (kept || left > t.size) && c.isPlanned(p):
-			if !kept { // Waiting for the flush costs less than reading the key again.
-				spare--
-			}
 		default:
 			stays := c.spillIdle(g, pos, kept)
 			if !c.isHeavy(p) {

@@ -1,10 +1,6 @@
 package heap
 
-import (
-	"slices"
-
-	"github.com/weirstream/weir/internal/state/entry"
-)
+import "slices"
 
 // This file prefetches the keys of timers that will soon be due. Rows are in hash order, so the rows of a few due timers
 // are far apart, and each costs a block of every level of the tier. The rows of many timers share these blocks. So when a
@@ -22,15 +18,11 @@ const (
 	// Many references belong to deleted timers. To list 1,000 keys, a plan therefore inspects up to aheadRefs times as
 	// many references. It has room for refsPerKey times as many, because a timer that is set again can leave two equal ones.
 	aheadRefs, refsPerKey = 8, 2
-	// To evict 64 entries, the clock skips at most sparedPerEviction times as many that a plan has loaded.
-	sparedPerEviction = 8
 	// aheadStep is how many keys are loaded together, which bounds the delay of a barrier.
 	aheadStep = 4096
 	// A plan of 1,000 references ends at the latest when duePerCovered times as many have become due. Timers that were set
 	// after the plan count too; see readAhead.lasts.
 	duePerCovered = 4
-	// After maxBackoff plans whose keys were evicted before their timers, a plan has 1/64 of its size.
-	maxBackoff = 6
 )
 
 // readAhead is the plan of a time domain.
@@ -44,11 +36,8 @@ type readAhead struct {
 	through int64
 	left    int
 	// lasts is the number of due references after which the plan ends in any case. Otherwise a plan that covers one
-	// distant timer would keep all newer keys in the cache until then.
+	// distant timer would prevent all further plans until then.
 	lasts int
-	// missed counts the due references that needed a read although the plan had been carried out. If they are
-	// many, the cache does not keep the keys long enough, and backoff rises. Each unit halves a plan.
-	missed, backoff int
 }
 
 // pass records that references are due.
@@ -70,11 +59,10 @@ func (a *readAhead) pass(due []ref) {
 // It reports whether entries may have moved.
 func (c *Cache) loadAhead(d *domain, absent int) bool {
 	a := &d.ahead
-	switch {
-	case a.next < len(a.refs):
-	case a.left > 0:
-		a.missed += absent
-	case absent > 0:
+	// A plan that has been carried out stays in force while its timers become due. A read meanwhile is for a key that
+	// was evicted again, and a new plan would list the same keys.
+	isOver := a.next == len(a.refs) && a.left <= 0
+	if isOver && absent > 0 {
 		c.planAhead(d)
 	}
 	step := a.refs[a.next:min(a.next+min(aheadStep, c.batchLimit()), len(a.refs))]
@@ -109,13 +97,8 @@ func (c *Cache) withinTables(refs []ref) []ref {
 // planAhead selects the next references whose keys may be on disk.
 func (c *Cache) planAhead(d *domain) {
 	a := &d.ahead
-	if a.missed > a.keys/2 {
-		a.backoff = min(a.backoff+1, maxBackoff)
-	} else {
-		a.backoff = max(a.backoff-1, 0)
-	}
-	most := c.aheadLimit() >> a.backoff
-	*a = readAhead{refs: a.refs[:0], backoff: a.backoff}
+	most := c.aheadLimit()
+	*a = readAhead{refs: a.refs[:0]}
 	if n := most * refsPerKey; n > cap(a.refs) {
 		c.share.Add(int64((n - cap(a.refs)) * refBytes))
 		a.refs = make([]ref, 0, n)
@@ -125,8 +108,8 @@ func (c *Cache) planAhead(d *domain) {
 	a.refs = sortRefs(slices.DeleteFunc(a.refs, func(r ref) bool { return !c.mayBeInTier(r) }))
 }
 
-// collectAhead adds the references of the next keys to the plan, slot by slot. Cached keys count too, because
-// they must stay in the cache.
+// collectAhead adds the references of the next keys to the plan, slot by slot. Cached keys count too, so
+// that the plan leaves room for them.
 func (c *Cache) collectAhead(d *domain, most int) {
 	a, inspected := &d.ahead, 0
 	for level, s := range d.wheel.upcoming {
@@ -153,16 +136,6 @@ func (c *Cache) collectAhead(d *domain, most int) {
 			return
 		}
 	}
-}
-
-// isPlanned reports whether a plan relies on an entry to stay in the cache.
-func (c *Cache) isPlanned(p entry.Ptr) bool {
-	for i := range c.store.domains {
-		if d := &c.store.domains[i]; d.ahead.left > 0 && d.field.Has(p) && (*timers)(d.field.At(p)).ref < d.ahead.through {
-			return true
-		}
-	}
-	return false
 }
 
 // cover extends the plan by a reference with this time.

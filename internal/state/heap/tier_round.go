@@ -118,7 +118,7 @@ func (c *Cache) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64)
 // evictionRank returns 0 if a position has no entry that may be evicted. Otherwise old entries rank highest. But
 // the oldest timers are due first, so once timers load evicted keys, entries older than young rank by their timers.
 func (c *Cache) evictionRank(p entry.Ptr, young uint64) uint64 {
-	if *entry.Bits(p)&(entry.Used|c.spared) != entry.Used || c.store.timed && c.isPlanned(p) {
+	if *entry.Bits(p)&(entry.Used|c.spared) != entry.Used {
 		return 0
 	}
 	const withTimer, withoutTimer = 1 << 62, 1 << 63

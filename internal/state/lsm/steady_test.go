@@ -212,7 +212,7 @@ func TestDueKeysAreReadTogether(t *testing.T) {
 			r.advance(now, now+tick)
 			now += tick
 		}
-		if c := r.tier.calls; c.hashes < keys/2 || c.hashes > keys*5/4 || c.scans > keys/steadyBatch/4 {
+		if c := r.tier.calls; c.hashes < keys/2 || c.hashes > keys*5/4 || c.scans > keys/steadyBatch/2 {
 			t.Errorf("%s the restore, %d timers cause %+v", when, keys, c)
 		}
 		r.restore(r.checkpoint(), r.groups)
