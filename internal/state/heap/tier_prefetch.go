@@ -30,8 +30,6 @@ type readAhead struct {
 	// refs[next:] are the references whose keys are still to be loaded, in row order.
 	refs []ref
 	next int
-	// keys is the number of keys that the plan covers, on disk or not.
-	keys int
 	// The plan covers the references before the time through, and left more at that time.
 	through int64
 	left    int
@@ -104,7 +102,6 @@ func (c *Cache) planAhead(d *domain) {
 		a.refs = make([]ref, 0, n)
 	}
 	c.collectAhead(d, most)
-	a.keys = len(a.refs)
 	a.refs = sortRefs(slices.DeleteFunc(a.refs, func(r ref) bool { return !c.mayBeInTier(r) }))
 }
 

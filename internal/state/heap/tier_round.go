@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -23,10 +22,8 @@ const (
 	// the arena.
 	minRoundEntries = 1 << 12
 	maxRoundEntry   = 1 << 10
-	// sampledEntries is the number of entries from which the ranks in a table are estimated.
+	// sampledEntries is the number of entries from which the ages in a table are estimated.
 	sampledEntries = 256
-	// youngPercent of the evictable entries count as recently used, and go last whatever their timers.
-	youngPercent = 55
 	// turnoverKeys is about the number of recent keys that turnover describes.
 	turnoverKeys = 1 << 16
 )
@@ -75,64 +72,47 @@ func (c *Cache) evictPart(g int, share uint32) {
 		c.dropVacant(g)
 	}
 	if keep := t.limit - t.limit/share; t.used > keep+t.limit/share/evictShare { // Fewer entries are not worth the sample.
-		c.evictRanked(g, t.used-keep)
+		c.evictOldest(g, t.used-keep)
 	}
 }
 
-// evictRanked evicts up to n entries of a key group that have the highest ranks. The clock cannot select so many
-// at once: it would pass pages twice, and then take their new entries too.
-func (c *Cache) evictRanked(g int, n uint32) {
+// evictOldest evicts up to n entries of a key group that have not been used for the longest time. The clock cannot
+// select so many at once: it would pass pages twice, and then take their new entries too.
+func (c *Cache) evictOldest(g int, n uint32) {
 	t, b := &c.store.tables[g], &c.groups[g]
-	buf := make([]uint64, 0, sampledEntries)
-	ages := c.sampleTable(buf, g, func(p entry.Ptr) uint64 { return c.evictionRank(p, math.MaxUint64) })
-	kept, _ := slices.BinarySearch(ages, 1)
-	ages = ages[min(kept, len(ages)-1):]
-	young := ages[len(ages)*youngPercent/100]
-	ranks := c.sampleTable(buf, g, func(p entry.Ptr) uint64 { return c.evictionRank(p, young) })
+	ages := c.sampleAges(make([]uint32, 0, sampledEntries), g)
 	// Accepting at least 1/evictShare of the entries bounds the positions that are scanned for each eviction.
-	highest := max(int(uint64(len(ranks))*uint64(n)/uint64(t.used)), len(ranks)/evictShare) + 1
-	least := max(ranks[max(len(ranks)-highest, 0)], 1)
+	oldest := max(int(uint64(len(ages))*uint64(n)/uint64(t.used)), len(ages)/evictShare) + 1
+	least := max(ages[max(len(ages)-oldest, 0)], 1)
 	for left := t.size; left > 0 && n > 0; {
-		if p := c.store.at(t, b.cursor); c.evictionRank(p, young) >= least && !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
-			c.evictAt(g, b.cursor)
-			n--
-			continue // another entry may have moved here
+		if p := c.store.at(t, b.cursor); *entry.Bits(p)&entry.Used != 0 && c.ageOf(p) >= least {
+			if !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
+				c.evictAt(g, b.cursor)
+				n--
+				continue // another entry may have moved here
+			}
 		}
 		b.cursor = t.wrap(b.cursor + 1)
 		left--
 	}
 }
 
-// sampleTable fills buf with a measure of the entries at a key group's cursor, in ascending order.
-func (c *Cache) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64) []uint64 {
+// sampleAges fills buf with the ages of the entries at a key group's cursor, in ascending order. Positions are in hash
+// order, so adjacent entries are a random sample.
+func (c *Cache) sampleAges(buf []uint32, g int) []uint32 {
 	t := &c.store.tables[g]
 	for i := uint32(0); i < t.size && len(buf) < cap(buf); i++ {
 		if p := c.store.at(t, t.wrap(c.groups[g].cursor+i)); *entry.Bits(p)&entry.Used != 0 {
-			buf = append(buf, measure(p))
+			buf = append(buf, c.ageOf(p))
 		}
 	}
 	slices.Sort(buf)
 	return buf
 }
 
-// evictionRank returns 0 if a position has no entry that may be evicted. Otherwise old entries rank highest. But
-// the oldest timers are due first, so once timers load evicted keys, entries older than young rank by their timers.
-func (c *Cache) evictionRank(p entry.Ptr, young uint64) uint64 {
-	if *entry.Bits(p)&(entry.Used|c.spared) != entry.Used {
-		return 0
-	}
-	const withTimer, withoutTimer = 1 << 62, 1 << 63
-	age := uint64(c.batch - c.store.metaOf(p).batch()) // It is 0 for the entries of the current batch.
-	if age <= young {
-		return age
-	}
-	for i := range c.store.domains {
-		if d := &c.store.domains[i]; d.ahead.keys > 0 && d.field.Has(p) {
-			return withTimer | bias((*timers)(d.field.At(p)).ref)>>2
-		}
-	}
-	return withoutTimer | age
-}
+// ageOf returns how long ago an entry was used, in units of Cache.batch. It is 0 for the entries of the current batch,
+// and stays right when the counter wraps around.
+func (c *Cache) ageOf(p entry.Ptr) uint32 { return c.batch - c.store.metaOf(p).batch() }
 
 // changeLimit returns the size at which the uncommitted evictions are committed.
 func (c *Cache) changeLimit() int {

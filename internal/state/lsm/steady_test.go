@@ -219,19 +219,3 @@ func TestDueKeysAreReadTogether(t *testing.T) {
 	}
 	r.finish(now)
 }
-
-// If the keys slightly exceed the cache, some stay in it until their timers fire. Evicting the oldest keys would
-// send every key to disk.
-func TestKeysWithEarlyTimersStayCached(t *testing.T) {
-	const live, keys, tick = 12_000, 36_000, 10
-	r := newSteadyRun(t, steadyMemory)
-	due := func(k int64) int64 { return 1 + k*tick/steadyBatch }
-	r.add(live, due)
-	for i := range int64(keys / steadyBatch) {
-		r.add(steadyBatch, due)
-		r.advance(i*tick, (i+1)*tick)
-	}
-	if n := r.tier.calls.hashes; n == 0 || n > keys*9/10 {
-		t.Errorf("%d of %d keys were read for their timers", n, keys)
-	}
-}
