@@ -37,7 +37,7 @@ func (c *core) Release() {
 		c.cache.endBatch(records)
 	}
 	// Shrinking follows the removals and the sweeps, so that it sees what they have freed.
-	c.maintain(records)
+	c.maintain(records, evictionPass{})
 	c.ptrs = c.ptrs[:0]
 	c.resampleUsage()
 }

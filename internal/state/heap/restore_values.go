@@ -182,7 +182,7 @@ func (c *core) endKey() error {
 	}
 	c.keepRestored(p)
 	if c.cache != nil && c.cache.isOverfull() {
-		c.cache.trim()
+		c.cache.trim(evictionPass{})
 	}
 	return nil
 }
@@ -223,7 +223,7 @@ func (c *core) EndGroup() error {
 	}
 	c.resampleUsage()
 	if c.cache != nil {
-		c.cache.trim()
+		c.cache.trim(evictionPass{})
 	}
 	return nil
 }

@@ -47,21 +47,22 @@ func (c *core) Tidy() {
 	c.shrinking.tide.Observe(c.keysWithState())
 	// This much credit makes shrink count the keys now.
 	c.shrink(len(c.tables), tidyPositions)
-	c.tidyArena()
+	c.tidyArena(evictionPass{})
 }
 
-// maintain follows a batch or an advance, which has handled a number of records or timers.
-func (c *core) maintain(handled int) {
+// maintain follows a batch or an advance, which has handled a number of records or timers. pass applies if a
+// cache must evict.
+func (c *core) maintain(handled int, pass evictionPass) {
 	// The call itself earns credit, so advances that fire no timer also lead to a count of the keys.
 	c.shrink(handled+1, shrinkPositions)
-	c.tidyArena()
+	c.tidyArena(pass)
 }
 
 // tidyArena lets the arena return the memory of a past peak.
-func (c *core) tidyArena() {
+func (c *core) tidyArena(pass evictionPass) {
 	if c.cache != nil {
 		// A cache also has a limit for its arena, so it evicts before it tidies.
-		c.cache.trim()
+		c.cache.trim(pass)
 	} else {
 		c.arena.Tidy(math.MaxInt)
 	}

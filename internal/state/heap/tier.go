@@ -171,14 +171,11 @@ type Cache struct {
 	spill     *spill.Store
 	nextCheck uint64
 	random    rand.PCG
-	// measured is true once all cached collections have been measured. keepHeads is true while the hands
-	// leave the entries with spilled collections in the cache.
-	measured, keepHeads bool
-	evictedTimers       timerCounts
+	// measured is true once all cached collections have been measured.
+	measured      bool
+	evictedTimers timerCounts
 	// bound is the arena's live bytes after the last fetch for a batch or for timers.
 	bound int
-	// spared has the bits of the entries that the hands pass over.
-	spared uint32
 	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
 	// fetch for them, backed by keyBuf, and found their new entries.
 	missing []int

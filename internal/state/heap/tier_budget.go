@@ -32,7 +32,7 @@ func (c *Cache) charge() {
 }
 
 // trim spills collections and evicts entries until the arena is within its limit. No batch may be bound.
-func (c *Cache) trim() {
+func (c *Cache) trim(pass evictionPass) {
 	c.charge()
 	limit := c.arenaLimit()
 	target := limit - min(max(c.store.arena.Needed()-limit, 0), limit/2)
@@ -40,9 +40,10 @@ func (c *Cache) trim() {
 		target -= limit / arenaReserve
 	}
 	if c.share.IsNone() {
-		c.evictAll()
+		// With NoBudget, the smallest tables would otherwise hold all keys of a typical test.
+		c.evictAll(pass)
 	} else if c.store.arena.Live()-c.bytesByTime() > target {
-		c.shrinkTo(target)
+		c.shrinkTo(target, pass)
 	}
 	c.store.arena.Tidy(limit + limit/arenaReserve)
 	if c.spill.Used() {
@@ -54,22 +55,27 @@ func (c *Cache) trim() {
 	c.trimmed = c.store.arena.Live()
 }
 
-// shrinkTo moves the hands until the live blocks take at most target bytes. The keys of spilled collections
-// stay cached at first, unless small entries fill the arena.
-func (c *Cache) shrinkTo(target int) {
-	c.store.stopDeltas()
-	c.batch += batchStep // the last batch is over
-	large := c.spill != nil && c.store.arena.Live() > c.store.Len()*minSpilledTail
-	for turns, idle := 0, 0; c.store.arena.Live() > target && idle < len(c.store.tables); turns++ {
-		t := &c.store.tables[c.turn]
-		c.keepHeads = large && turns < 2*evictShare*len(c.store.tables)
-		idle++
-		if t.used > 0 && c.evict(c.turn, min(max(t.used/evictShare, 1), evictTogether)) > 0 {
-			idle = 0
+// shrinkTo moves the hands of all tables in turn, until the live blocks take at most target bytes or nothing more can
+// be evicted.
+func (c *Cache) shrinkTo(target int, pass evictionPass) {
+	s := c.store
+	s.stopDeltas()
+	c.unpinAll()
+	// If small entries fill the arena, spilling frees nothing, and the heads should go like all other keys.
+	hasLargeEntries := c.spill != nil && s.arena.Live() > s.Len()*minSpilledTail
+	// A turn takes up to 1/evictShare of a table. After this many, the hands may have passed all entries twice, so
+	// spilling alone has not been enough.
+	spillingTurns := 2 * evictShare * len(s.tables)
+	// fruitless counts the consecutive turns that have freed nothing.
+	for turns, fruitless := 0, 0; s.arena.Live() > target && fruitless < len(s.tables); turns++ {
+		pass.keepHeads = hasLargeEntries && turns < spillingTurns
+		fruitless++
+		used := s.tables[c.turn].used
+		if used > 0 && c.evict(c.turn, min(max(used/evictShare, 1), evictTogether), pass) > 0 {
+			fruitless = 0
 		}
-		c.turn = (c.turn + 1) % len(c.store.tables)
+		c.turn = (c.turn + 1) % len(s.tables)
 	}
-	c.keepHeads = false
 	c.commitEvictions()
 }
 

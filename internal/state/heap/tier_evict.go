@@ -43,7 +43,7 @@ func (c *Cache) makeRoom(g int, n uint32) {
 	}
 	c.store.stopDeltas()
 	if t.array != nil {
-		c.evict(g, max(want, min(evictTogether, t.used/evictShare)))
+		c.evict(g, max(want, min(evictTogether, t.used/evictShare)), evictionPass{})
 	}
 	if t.used+n > t.limit {
 		c.store.grow(g, n) // the batch alone exceeds the table
@@ -77,96 +77,82 @@ func (c *Cache) removeVacant(g int) {
 // dropVacant removes the empty entries of a key group and writes their deletions to the tier.
 func (c *Cache) dropVacant(g int) {
 	if c.lastFlush.inProgress() {
+		// Nearly all vacant entries are dirty, so the scan would be in vain.
 		return
 	}
 	t := &c.store.tables[g]
+	// The count is an estimate, because a vacant entry may get state again. A scan is the chance to correct it.
 	c.groups[g].vacant = 0
-	for pos := uint32(0); pos < t.size && t.used > 0; pos++ {
-		p := c.store.at(t, pos)
-		if m := c.store.metaOf(p); *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used && m.batch() != c.batch {
-			c.evictAt(g, pos)
-			pos-- // another entry may have moved here
+	for pos := uint32(0); pos < t.size && t.used > 0; {
+		isVacant := *entry.Bits(c.store.at(t, pos))&(entry.Used|entry.Present) == entry.Used
+		if isVacant && c.tryEvict(g, pos, evictionPass{}) == mayEvict {
+			continue // Another entry may have moved here.
 		}
+		pos++
 	}
 }
 
-// evict evicts or spills up to n entries of a key group's table, and returns their number. It waits for a
-// flush in progress if there are not enough clean entries.
-func (c *Cache) evict(g int, n uint32) uint32 {
-	flushing := c.lastFlush.inProgress()
-	evicted := c.advanceHand(g, n, flushing)
-	if evicted < n && flushing {
+// evict frees up to n entries of a key group's table by the clock, and returns their number. With pass.keepHeads, an
+// entry that has only spilled counts too. evict sets pass.flushing itself.
+func (c *Cache) evict(g int, n uint32, pass evictionPass) uint32 {
+	pass.flushing = c.lastFlush.inProgress()
+	freed := c.advanceHand(g, n, pass)
+	if freed < n && pass.flushing {
+		// The clean entries are not enough. The stage waits, because the alternative is to exceed the budget.
 		c.awaitFlush()
-		evicted += c.advanceHand(g, n-evicted, false)
+		pass.flushing = false
+		freed += c.advanceHand(g, n-freed, pass)
 	}
-	return evicted
+	return freed
 }
 
-// advanceHand moves the hand of a key group until n entries are evicted. It passes each page at
-// most twice; on the second pass every entry outside the current batch is idle. If kept is true,
-// dirty entries are not evicted.
-func (c *Cache) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
-	t, b := &c.store.tables[g], &c.groups[g]
+// advanceHand moves the hand of a key group until n entries are freed. It passes each page at most twice; on the
+// second pass every entry outside the current batch is idle.
+func (c *Cache) advanceHand(g int, n uint32, pass evictionPass) (freed uint32) {
+	t, group := &c.store.tables[g], &c.groups[g]
 	if t.array == nil {
 		return 0
 	}
-	if pages := len(t.array.pages); len(b.visited) != pages {
-		b.visited, b.hand = make([]uint32, pages), 0
+	if pages := len(t.array.pages); len(group.visited) != pages {
+		// The table has been resized, so its pages hold other entries.
+		group.visited = make([]uint32, pages)
+		group.hand = 0
 	}
-	for left := 2 * t.size; left > 0 && evicted < n; left-- {
-		pos := b.hand & (t.size - 1) // With a tier, the size is a power of 2.
+	for left := 2 * t.size; left > 0 && freed < n; left-- {
+		pos := group.hand & (t.size - 1) // With a tier, the size is a power of 2.
 		p := c.store.at(t, pos)
-		switch m := c.store.metaOf(p); {
-		case *entry.Bits(p)&(entry.Used|c.spared) != entry.Used || !c.isIdle(m, b.visited[pos>>pageShift]) || kept && c.isDirty(m):
-		default:
-			stays := c.spillIdle(g, pos, kept)
-			if !c.isHeavy(p) {
-				evicted++
-				if !stays {
-					c.evictAt(g, pos)
-					continue // another entry may have moved here
-				}
+		if *entry.Bits(p)&entry.Used != 0 && c.isIdle(p, group.visited[pos>>pageShift]) {
+			v := c.tryEvict(g, pos, pass)
+			if v == mayEvict {
+				freed++
+				continue // Another entry may have moved here.
+			}
+			// Only a caller that wants memory and not positions sets keepHeads.
+			if v == maySpill && pass.keepHeads {
+				freed++
 			}
 		}
-		b.hand = t.wrap(pos + 1)
-		if b.hand&(pagePositions-1) == 0 {
-			b.visited[pos>>pageShift] = c.batch
-			b.hand = (b.hand + (handStride-1)*pagePositions) & (t.size - 1)
+		group.hand = t.wrap(pos + 1)
+		if group.hand&(pagePositions-1) == 0 {
+			group.visited[pos>>pageShift] = c.batch
+			group.hand = (group.hand + (handStride-1)*pagePositions) & (t.size - 1)
 		}
 	}
-	return evicted
+	return freed
 }
 
-// spillIdle spills the collections of an idle entry, and reports whether the entry must stay. Spilling
-// makes the entry dirty, so its eviction must wait for a flush in progress.
-func (c *Cache) spillIdle(g int, pos uint32, flushing bool) (stays bool) {
-	t := &c.store.tables[g]
-	if c.spill == nil {
-		return false
-	}
-	p := c.store.at(t, pos)
-	c.store.preserveAt(g, t, pos)
-	spilled := c.spillEntry(p, c.evictedLimit)
-	if c.keepHeads && c.spill.Heads.Has(p) {
-		return true
-	}
-	if spilled && flushing {
-		c.awaitFlush()
-	}
-	return false
-}
+// isIdle reports whether no batch has used an entry since the hand passed its page in the batch visited.
+func (c *Cache) isIdle(p entry.Ptr, visited uint32) bool { return c.ageOf(p) > c.batch-visited }
 
-// isIdle reports whether no batch has used an entry since the hand passed. It compares ages, so the
-// current batch is never idle, even after the counter wraps around.
-func (c *Cache) isIdle(m *entryMeta, visited uint32) bool {
-	return c.batch-m.batch() > c.batch-visited
-}
+// ageOf returns how long ago an entry was used, in units of Cache.batch. It is 0 for the entries of the current batch,
+// and stays right when the counter wraps around.
+func (c *Cache) ageOf(p entry.Ptr) uint32 { return c.batch - c.store.metaOf(p).batch() }
 
-// evictAt removes the entry at pos, and writes it to the tier if it is dirty.
+// evictAt removes the entry at pos, and writes it to the tier if it is dirty. Only tryEvict calls it, which has
+// preserved the position.
 func (c *Cache) evictAt(g int, pos uint32) {
 	t := &c.store.tables[g]
 	p := c.store.at(t, pos)
-	c.store.preserveAt(g, t, pos)
 	present := *entry.Bits(p) & entry.Present
 	if c.store.cur.LargeMaps {
 		c.keyBuf = c.appendRowKey(c.keyBuf[:0], g+c.store.groups.First, p, c.store.arena.View())
@@ -237,14 +223,13 @@ func (c *Cache) commitEvictions() {
 	c.panicOnTierError(changes.Commit())
 }
 
-// evictAll empties the cache, so that the next use of any key reads its row. With NoBudget, the
-// smallest tables would otherwise hold all keys of a typical test.
-func (c *Cache) evictAll() {
+// evictAll evicts every entry that may be evicted, so that the next use of its key reads its row.
+func (c *Cache) evictAll(pass evictionPass) {
 	c.store.stopDeltas()
-	c.batch += batchStep // the last batch is over
+	c.unpinAll()
 	for g := range c.store.tables {
-		if t := &c.store.tables[g]; t.used > 0 && t.displaced == 0 { // See endAdvance.
-			c.evict(g, t.used)
+		if used := c.store.tables[g].used; used > 0 {
+			c.evict(g, used, pass)
 		}
 	}
 	c.commitEvictions()

@@ -16,8 +16,7 @@ import (
 // loading once the rows have filled a buffer. It reports whether it has loaded all rows.
 func (c *Cache) bind(hashes []uint32, capped bool) (complete bool) {
 	s := c.store
-	// The new number unpins the entries of the previous batch.
-	c.batch += batchStep
+	c.unpinAll()
 	s.probe(hashes)
 	c.missing = c.missing[:0]
 	for i, p := range s.ptrs {
@@ -50,6 +49,9 @@ func (c *Cache) pin(p entry.Ptr) {
 	c.store.preserveEntry(p)
 	c.markUsed(p)
 }
+
+// unpinAll begins the next batch number, after which the entries that were pinned may be evicted.
+func (c *Cache) unpinAll() { c.batch += batchStep }
 
 // pinBatch pins all entries of the batch.
 func (c *Cache) pinBatch() {

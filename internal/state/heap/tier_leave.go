@@ -80,7 +80,7 @@ func (c *Cache) LeaveTier() bool {
 	if fits {
 		c.forgetTier()
 		c.compactTables()
-		c.trim()
+		c.trim(evictionPass{})
 	}
 	return fits
 }

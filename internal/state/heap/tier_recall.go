@@ -1,7 +1,5 @@
 package heap
 
-import "github.com/weirstream/weir/internal/state/entry"
-
 // A store may take memory that no other store needs yet. This file returns that memory when the budget recalls it.
 
 // OnRecall is memory.Share.OnRecall. The store must have a tier.
@@ -16,12 +14,12 @@ func (c *Cache) ReturnMemory() {
 		return
 	}
 	before := c.store.Footprint()
-	c.spared = entry.Displaced // An advance may be in progress; see endAdvance.
+	// The stage answers a recall between two steps of an advance too, and the budget may repeat it.
+	pass := evictionPass{afterStep: true}
 	c.charge()
 	c.shrinkTables()
-	c.trim()
-	c.vacateArena()
-	c.spared = 0
+	c.trim(pass)
+	c.vacateArena(pass)
 	c.charge()
 	c.share.Answered()
 	if c.store.Footprint() < before {
@@ -60,10 +58,10 @@ func (c *Cache) halve(g int) bool {
 	}
 	if t.used > c.store.limit(size) {
 		c.store.stopDeltas()
-		c.batch += batchStep // the last batch is over
-		c.spared = 0
-		c.evict(g, t.used-c.store.limit(size))
-		c.spared = entry.Displaced
+		c.unpinAll()
+		// Displaced entries may go even during an advance. A table can be halved only a few times, so the references
+		// that this adds cannot keep the advance from ending.
+		c.evict(g, t.used-c.store.limit(size), evictionPass{})
 		c.commitEvictions()
 	}
 	if t.used > c.store.limit(size) {
@@ -76,7 +74,7 @@ func (c *Cache) halve(g int) bool {
 
 // vacateArena empties the cache if the arena is far above its limit. Blocks never move, so the few entries
 // that trim leaves would hold most chunks for as long as no input replaces them.
-func (c *Cache) vacateArena() {
+func (c *Cache) vacateArena(pass evictionPass) {
 	c.vacated = min(c.vacated, c.store.arena.Needed())
 	limit := max(c.arenaLimit(), c.vacated)*3/2 + minArena/2
 	if c.store.arena.Needed() <= limit {
@@ -84,9 +82,9 @@ func (c *Cache) vacateArena() {
 	}
 	c.store.arena.Compact()
 	if c.store.arena.Needed() > limit && c.bytesByTime() == 0 { // State by time soon replaces its blocks, or frees them all.
-		c.evictAll()
+		c.evictAll(pass)
 		c.store.arena.Compact()
 		c.vacated = c.store.arena.Needed()
 	}
-	c.trim()
+	c.trim(pass)
 }

@@ -43,7 +43,7 @@ func (c *Cache) restoreFromTier() error {
 		return c.tierError(err)
 	}
 	c.store.removeEmpties()
-	c.trim()
+	c.trim(evictionPass{})
 	return nil
 }
 

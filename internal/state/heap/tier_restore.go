@@ -69,7 +69,7 @@ func (c *core) restoreGroup() error {
 	err := restore()
 	clear(b.restoring)
 	b.restoring = b.restoring[:0]
-	c.cache.trim()
+	c.cache.trim(evictionPass{})
 	return err
 }
 

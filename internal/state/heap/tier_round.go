@@ -83,14 +83,13 @@ func (c *Cache) evictOldest(g int, n uint32) {
 	ages := c.sampleAges(make([]uint32, 0, sampledEntries), g)
 	// Accepting at least 1/evictShare of the entries bounds the positions that are scanned for each eviction.
 	oldest := max(int(uint64(len(ages))*uint64(n)/uint64(t.used)), len(ages)/evictShare) + 1
-	least := max(ages[max(len(ages)-oldest, 0)], 1)
+	least := ages[max(len(ages)-oldest, 0)]
 	for left := t.size; left > 0 && n > 0; {
-		if p := c.store.at(t, b.cursor); *entry.Bits(p)&entry.Used != 0 && c.ageOf(p) >= least {
-			if !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
-				c.evictAt(g, b.cursor)
-				n--
-				continue // another entry may have moved here
-			}
+		p := c.store.at(t, b.cursor)
+		isOld := *entry.Bits(p)&entry.Used != 0 && c.ageOf(p) >= least
+		if isOld && c.tryEvict(g, b.cursor, evictionPass{}) == mayEvict {
+			n--
+			continue // Another entry may have moved here.
 		}
 		b.cursor = t.wrap(b.cursor + 1)
 		left--
@@ -109,10 +108,6 @@ func (c *Cache) sampleAges(buf []uint32, g int) []uint32 {
 	slices.Sort(buf)
 	return buf
 }
-
-// ageOf returns how long ago an entry was used, in units of Cache.batch. It is 0 for the entries of the current batch,
-// and stays right when the counter wraps around.
-func (c *Cache) ageOf(p entry.Ptr) uint32 { return c.batch - c.store.metaOf(p).batch() }
 
 // changeLimit returns the size at which the uncommitted evictions are committed.
 func (c *Cache) changeLimit() int {

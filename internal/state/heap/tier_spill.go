@@ -3,6 +3,7 @@ package heap
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -83,6 +84,14 @@ func (c *Cache) shouldSpill(f *entry.Field, p entry.Ptr, limit func(*entry.Field
 	}
 	n := limit(f, p)
 	return n < math.MaxInt && f.Exceeds(p, c.store.arena.View(), n)
+}
+
+// hasLargeCollection reports whether a collection of an entry has spilled, or would spill at an eviction.
+func (c *Cache) hasLargeCollection(p entry.Ptr) bool {
+	if c.spill.Heads.Has(p) {
+		return true
+	}
+	return slices.ContainsFunc(c.store.fields, func(f *entry.Field) bool { return c.shouldSpill(f, p, c.evictedLimit) })
 }
 
 // spillEntry spills the collections of an entry that are above their limit, and reports whether there were

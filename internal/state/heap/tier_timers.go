@@ -62,7 +62,7 @@ func (c *Cache) countEvictedTimers(hash uint32, at int64, change int) {
 // others. An entry that was found also stands in for the other rows with its hash, until it has
 // fired or has moved to where the reference does not lead. Those rows are then loaded by loadRef.
 func (c *Cache) loadDue(d *domain) {
-	c.batch += batchStep
+	c.unpinAll()
 	d.loaded = resize(d.loaded, len(d.due))
 	clear(d.loaded)
 	var absent []ref

@@ -197,13 +197,7 @@ func (c *core) endAdvance(fired int) {
 	// A removal moves other entries, to which domain.entries may point. So the entries that have become empty stay
 	// until the call ends.
 	c.removeEmpties()
-	// Evicting a displaced entry adds a timer reference. If that happened after every step of an
-	// advance, the advance might never end.
-	if c.cache != nil {
-		c.cache.spared = entry.Displaced
-		defer func() { c.cache.spared = 0 }()
-	}
-	c.maintain(fired)
+	c.maintain(fired, evictionPass{afterStep: true})
 }
 
 // nextDue returns the earliest reference at or before to, and its entry or nil. budget is the number of references
