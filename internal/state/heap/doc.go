@@ -65,28 +65,32 @@
 // files tier*.go hold this code. The other files call it only if the store has a tier, so you can
 // skip them to understand the in-memory backend.
 //
-//	tier.go          the Tier interface, the cache's state, row keys
-//	tier_row.go      the encoding of an entry as a row
-//	tier_layout.go   the order of the states in a row
-//	tier_patch.go    appending the changes of large maps to their rows
-//	tier_fetch.go    loading the keys that a batch misses
-//	tier_evict.go    eviction by the clock algorithm, and write-back
-//	tier_round.go    evicting from all tables into one bulk load
-//	tier_budget.go   keeping the arena and the batches within the share
-//	tier_recall.go   returning memory that other stores need
-//	tier_bytime.go   the memory of state that is kept by time
-//	tier_leave.go    dropping the tier when the state fits in memory again
-//	tier_heavy.go    keeping one key with a large row cached
-//	tier_spill.go    when collections move to rows of their own (package spill)
-//	tier_timers.go   loading evicted keys whose timers are due
-//	tier_prefetch.go loading the keys of the next timers in row order
-//	tier_expire.go   the TTL sweep over rows on disk
-//	tier_dirty.go    per-page bitmaps of dirty entries
-//	tier_flush.go    writing dirty entries to the tier for a snapshot
-//	tier_encode.go   writing a canonical snapshot from the tier
-//	tier_files.go    storing a snapshot as the tier's own files
-//	tier_restore.go  restoring from a canonical snapshot
-//	tier_reopen.go   restoring from a tier that already has rows
+//	tier.go            the Tier interface
+//	tier_cache.go      the type Cache, and the calls that the other files make
+//	tier_row.go        the encoding of an entry as a row, and row keys
+//	tier_layout.go     the order of the states in a row
+//	tier_patch.go      appending the changes of large maps to their rows
+//	tier_fetch.go      loading the keys that a batch misses
+//	tier_peek.go       reading a row without loading it
+//	tier_policy.go     which entries may be evicted
+//	tier_evict.go      eviction by the clock algorithm, and write-back
+//	tier_round.go      evicting from all tables into one bulk load
+//	tier_heavy.go      keeping one key with a large row cached
+//	tier_budget.go     keeping the arena and the batches within the share
+//	tier_recall.go     returning memory that other stores need
+//	tier_bytime.go     the memory of state that is kept by time
+//	tier_loadbytime.go writing state that is kept by time to the tier
+//	tier_leave.go      dropping the tier when the state fits in memory again
+//	tier_spill.go      when collections move to rows of their own (package spill)
+//	tier_timers.go     loading evicted keys whose timers are due
+//	tier_prefetch.go   loading the keys of the next timers in row order
+//	tier_expire.go     the TTL sweep over rows on disk
+//	tier_dirty.go      per-page bitmaps of dirty entries
+//	tier_flush.go      writing dirty entries to the tier for a snapshot
+//	tier_encode.go     writing a canonical snapshot from the tier
+//	tier_files.go      storing a snapshot as the tier's own files
+//	tier_restore.go    restoring from a canonical snapshot
+//	tier_reopen.go     restoring from a tier that already has rows
 //
 // An entry in a table always takes precedence over the row of the same key. While a snapshot's
 // flush is in progress, the stage does not write to the tier and evicts only clean entries.

@@ -13,14 +13,18 @@ const (
 	firstBatch = 64
 )
 
-// arenaLimit returns the bytes that the arena may take. Tables shrink only after a peak or a recall, so the arena has a minimum.
+// arenaLimit returns the bytes that the arena may take.
 func (c *Cache) arenaLimit() int {
-	return int(max(c.arena+c.share.Room(), c.share.Guaranteed()/2, minArena))
+	available := c.arena + c.share.Room()
+	// Tables shrink only after a peak or a recall. Without a minimum, they could leave the arena nothing for ever.
+	return int(max(available, c.share.Guaranteed()/2, minArena))
 }
 
 // charge updates the share for the arena and the timer wheels.
 func (c *Cache) charge() {
-	if wheels := int64(len(c.store.domains[0].wheel.chunks.bases)+len(c.store.domains[1].wheel.chunks.bases)) * int64(chunkBytes); wheels != c.wheels {
+	// All stores share the budget's counters, so an unchanged size is not reported.
+	chunks := len(c.store.domains[0].wheel.chunks.bases) + len(c.store.domains[1].wheel.chunks.bases)
+	if wheels := int64(chunks) * int64(chunkBytes); wheels != c.wheels {
 		c.share.Add(wheels - c.wheels)
 		c.wheels = wheels
 	}
@@ -35,7 +39,10 @@ func (c *Cache) charge() {
 func (c *Cache) trim(pass evictionPass) {
 	c.charge()
 	limit := c.arenaLimit()
-	target := limit - min(max(c.store.arena.Needed()-limit, 0), limit/2)
+	// Partly used chunks can keep the arena above its limit although the live blocks fit. Keeping less by the same
+	// amount lets such chunks become empty.
+	excess := max(c.store.arena.Needed()-limit, 0)
+	target := limit - min(excess, limit/2)
 	if !c.lastFlush.inProgress() {
 		target -= limit / arenaReserve
 	}
@@ -49,7 +56,8 @@ func (c *Cache) trim(pass evictionPass) {
 	if c.spill.Used() {
 		c.panicOnTierError(c.spill.Table.Idle())
 	}
-	if c.changes == nil && c.store.load.rows == nil && !c.lastFlush.inProgress() {
+	isWriting := c.changes != nil || c.store.load.rows != nil || c.lastFlush.inProgress()
+	if !isWriting {
 		c.panicOnTierError(c.tier.Maintain(c.store.Footprint()))
 	}
 	c.trimmed = c.store.arena.Live()
@@ -89,6 +97,7 @@ func (c *Cache) beginGrowth() { c.bound = c.store.arena.Live() }
 // hasGrown reports whether the entries in use have grown so much that their batch should end.
 func (c *Cache) hasGrown() bool {
 	grown := c.store.arena.Live() - c.bound
+	// bufferBytes is at least minBuffer. The constant lets nearly all calls end without computing it.
 	return grown > minBuffer && grown > c.bufferBytes()
 }
 
@@ -103,9 +112,10 @@ func (c *Cache) endBatch(records int) {
 // noteBatch records how much a batch of n keys has added to the arena.
 func (c *Cache) noteBatch(n int) {
 	c.heavy.noteRecords(n)
+	// The estimate rises at once and falls slowly, because a batch that is too large exceeds the budget.
 	c.growth = max((c.store.arena.Live()-c.trimmed)/n, c.growth/2)
 	c.rowBytes -= c.rowBytes / 256 // One large row must not keep the batches small for ever.
 }
 
-// noteRow records the size of a row that is read or written.
+// noteRow adds a row that is read or written to the mean size, which follows about the last 16 rows.
 func (c *Cache) noteRow(size int) { c.rowBytes += (size - c.rowBytes) / 16 }

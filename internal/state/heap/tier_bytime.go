@@ -21,7 +21,7 @@ func (c *core) MayEverKeepByTime() bool { return c.CanKeepByTime() || c.cache.le
 // ChargeByTime charges the share with the arena as it is now, and with a change in the bytes that state by time
 // takes outside the arena. It returns the bytes by which the state by time may still grow, which can be negative.
 // From now on the store evicts nothing to make room for the state by time, so the caller must shrink it if the
-// result is negative. The store must have a tier, and no batch may be bound.
+// result is negative. No batch may be bound.
 func (c *Cache) ChargeByTime(change int64) (room int64) {
 	c.keepsByTime = true
 	if change != 0 {
@@ -47,8 +47,8 @@ func (c *Cache) bytesByTime() (n int) {
 	return n
 }
 
-// NewLocalFile is Tier.NewFile. The store must have a tier.
+// NewLocalFile is Tier.NewFile.
 func (c *Cache) NewLocalFile() (LocalFile, error) { return c.tier.NewFile() }
 
-// LocalFileBytes is Tier.LocalFileBytes. The store must have a tier.
+// LocalFileBytes is Tier.LocalFileBytes.
 func (c *Cache) LocalFileBytes() int64 { return c.tier.LocalFileBytes() }

@@ -14,7 +14,9 @@ func (a *array) allPositions() uint64 { return 1<<min(pagePositions, a.size) - 1
 
 // markDirty records that the entry at pos may be dirty.
 func (a *array) markDirty(pos uint32) {
-	if bit := uint64(1) << (pos % pagePositions); a.dirty != nil && a.dirty[pos>>pageShift].Load()&bit == 0 {
+	bit := uint64(1) << (pos % pagePositions)
+	// An atomic read is much cheaper than an atomic write, and the bit is often set already.
+	if a.dirty != nil && a.dirty[pos>>pageShift].Load()&bit == 0 {
 		a.dirty[pos>>pageShift].Or(bit)
 	}
 }

@@ -75,6 +75,7 @@ func NewRowReader(key codec.Format, layout []snapshot.State, entries GroupScan, 
 	}
 	r.heads = headsIndex(layout)
 	if r.heads == len(layout) {
+		// The layout does not list the heads, so they have the bit after all states.
 		r.fields = append(r.fields, nil)
 	}
 	r.fields[r.heads] = &entry.Field{Name: spill.HeadsName}
@@ -91,6 +92,7 @@ func (r *RowReader) each(g int, mask uint32, fn valueFunc) error {
 			return errRow
 		}
 		present, heads, err := r.parse(row)
+		// The spilled collections come first. Each clears its bit, because the value in the row is only its tail.
 		for i := 0; err == nil && (len(heads) > 0 || present&mask != 0); present &^= 1 << i {
 			if len(heads) > 0 {
 				var h spill.StoredHead
@@ -164,6 +166,7 @@ func (r *RowReader) Write(g int, w GroupWriter) error {
 		return err
 	}
 	for i := range sections {
+		// A section that has outgrown its buffer was only measured, and is written by a scan of its own.
 		if err := sections[i].finish(w, func() error { return r.each(g, 1<<i, add) }); err != nil {
 			return fmt.Errorf("state %q: %w", r.layout[i].Name, err)
 		}
@@ -177,14 +180,18 @@ func (r *RowReader) Write(g int, w GroupWriter) error {
 // Load passes the values of a key group to a loader. It skips the states that op does not list. spilled
 // estimates the bytes of the spilled collections.
 func (r *RowReader) Load(g int, op *snapshot.Operator, spilled int64, to snapshot.Loader) error {
-	keys, size, mask := 0, spilled, uint32(0)
+	// The loader needs the size first, to decide whether the key group goes to memory or to disk.
+	keys := 0
+	size := spilled
 	err := r.entries(g, func(key, row []byte) error {
-		keys, size = keys+1, size+int64(len(key)+len(row))
+		keys++
+		size += int64(len(key) + len(row))
 		return nil
 	})
 	if err != nil || keys == 0 {
 		return err
 	}
+	var mask uint32
 	for i, st := range r.layout {
 		if op.StateNamed(st.Name) != nil {
 			mask |= 1 << i

@@ -8,12 +8,14 @@ import "github.com/weirstream/weir/internal/state/entry"
 
 const (
 	// evictTogether is the minimum number of entries evicted from a table at a time. In a small
-	// table the minimum is 1/evictShare of its entries.
+	// table the minimum is 1/evictShare of its entries. Evicting only what one batch needs would cost a commit to the
+	// tier for every batch.
 	evictTogether = 64
 	evictShare    = 8
 	// handStride is how many pages the hand advances at a time. It is odd, so the hand reaches
 	// every page. New keys arrive all over the table, so ahead of a hand that moved sequentially
-	// the table would fill up into one long run, which every removal would have to scan.
+	// the table would fill up into one long run, which every removal would have to scan. The bound on memory needs the
+	// stride too: with a stride of 1, the store of TestIdleStoreReturnsItsArena in package lsm keeps ten times its share.
 	handStride = 7
 )
 
@@ -24,16 +26,21 @@ func (c *Cache) makeRoom(g int, n uint32) {
 	if t.array != nil {
 		t.limit = c.cacheLimit(t.size)
 	}
-	if t.used+n > t.limit && n <= t.limit/2 && !c.mayGrow(g, n) {
+	fits := func() bool { return t.used+n <= t.limit }
+	// A round frees only a part of the table, so it cannot help a batch that needs most of it.
+	isSmallBatch := n <= t.limit/2
+	if !fits() && isSmallBatch && !c.mayGrow(g, n) {
 		c.evictRound()
 	}
-	if t.used+n <= t.limit {
+	if fits() {
 		return
 	}
 	want := t.used + n - t.limit
+	// Vacant entries go before the table grows, or a job that deletes its keys would fill the cache with them. The scan
+	// is worthwhile only if it frees a good part of the table.
 	if c.groups[g].vacant >= max(want, t.used/evictShare) {
 		c.dropVacant(g)
-		if t.used+n <= t.limit {
+		if fits() {
 			return
 		}
 	}
@@ -41,18 +48,21 @@ func (c *Cache) makeRoom(g int, n uint32) {
 		c.store.grow(g, n)
 		return
 	}
+	// A delta is written from the tables alone, and would miss the changes of an evicted entry.
 	c.store.stopDeltas()
 	if t.array != nil {
 		c.evict(g, max(want, min(evictTogether, t.used/evictShare)), evictionPass{})
 	}
-	if t.used+n > t.limit {
-		c.store.grow(g, n) // the batch alone exceeds the table
+	if !fits() {
+		// The batch alone exceeds the table. Its entries must all be in memory, even beyond the share.
+		c.store.grow(g, n)
 	}
 }
 
 // cacheLimit returns the number of entries that a table of the cache may hold at present. During a flush, dirty entries
 // cannot be evicted, so the table may fill to a load factor of 0.75 instead of 0.7. A cache of 400,000 dirty entries then
-// takes 28,000 more keys before the stage must wait. The arena has a reserve for the same purpose.
+// takes 28,000 more keys before the stage must wait. The arena has a reserve for the same purpose. Without them, a full
+// cache would stop for the whole flush; see TestFullCacheDoesNotWaitForAFlush of package lsm.
 func (c *Cache) cacheLimit(positions uint32) uint32 {
 	if c.lastFlush.inProgress() {
 		return max(c.store.limit(positions), positions/4*3)
@@ -155,6 +165,7 @@ func (c *Cache) evictAt(g int, pos uint32) {
 	p := c.store.at(t, pos)
 	present := *entry.Bits(p) & entry.Present
 	if c.store.cur.LargeMaps {
+		// Patches can follow a row only while the entry has the log of its changes.
 		c.keyBuf = c.appendRowKey(c.keyBuf[:0], g+c.store.groups.First, p, c.store.arena.View())
 		c.large.set(c.keyBuf, largeRow{})
 	}
@@ -162,7 +173,9 @@ func (c *Cache) evictAt(g int, pos uint32) {
 		c.panicOnTierError(c.writeBack(g, p, m.seq&inTierBit != 0))
 	}
 	if present != 0 {
-		c.groups[g].partial, c.written = true, true
+		// From now on, a key that the table lacks may have a row.
+		c.groups[g].partial = true
+		c.written = true
 		c.detachTimers(g, p)
 	}
 	c.store.clearFields(p)
@@ -172,10 +185,11 @@ func (c *Cache) evictAt(g int, pos uint32) {
 	}
 }
 
-// writeBack adds the row of an entry or its deletion to the uncommitted evictions.
-func (c *Cache) writeBack(g int, p entry.Ptr, deleted bool) (err error) {
+// writeBack adds the row of an entry or its deletion to the uncommitted evictions. mayHaveRow is false if the tier
+// certainly has no row for the key.
+func (c *Cache) writeBack(g int, p entry.Ptr, mayHaveRow bool) (err error) {
 	empty := *entry.Bits(p)&entry.Present == 0
-	if empty && !deleted {
+	if empty && !mayHaveRow {
 		return nil
 	}
 	if c.changes == nil {
@@ -206,10 +220,12 @@ func (c *Cache) detachTimers(g int, p entry.Ptr) {
 		}
 		t := (*timers)(d.field.At(p))
 		if *entry.Bits(p)&entry.Displaced != 0 {
-			d.wheel.add(ref{t.ref, *entry.Hash(p), uint32(g)}) // rows are not displaced
+			// The entry's reference leads to its secondary home, and is never looked up in the tier (mayBeInTier).
+			d.wheel.add(ref{t.ref, *entry.Hash(p), uint32(g)})
 		}
 		c.countEvictedTimers(*entry.Hash(p), t.ref, 1)
-		t.indexed = 0 // the reference stays live
+		// Clearing the field must not count the reference as stale, because it now stands for the row.
+		t.indexed = 0
 	}
 }
 
@@ -219,7 +235,9 @@ func (c *Cache) commitEvictions() {
 		return
 	}
 	changes := c.changes
-	c.changes, c.changeBytes = nil, 0
+	// The fields are reset first, because a failed commit panics.
+	c.changes = nil
+	c.changeBytes = 0
 	c.panicOnTierError(changes.Commit())
 }
 

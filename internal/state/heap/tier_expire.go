@@ -55,23 +55,34 @@ func (c *Cache) sweepTier(s *sweep, records int) {
 	t := &s.tier
 	t.credit = min(t.credit+records, sweepTogether)
 	if !c.written || c.lastFlush.inProgress() {
+		// The tier is empty, or may not be written now. The credit stays for the next batch.
 		return
 	}
 	if !t.begun {
 		c.beginTierSweep(s)
 	}
-	due := t.credit == sweepTogether || !s.lenient && c.store.cur.Now >= t.overdue
+	now := c.store.cur.Now
+	// A lenient sweep follows only the records, and never the clock.
+	isOverdue := !s.lenient && now >= t.overdue
+	due := t.credit == sweepTogether || isOverdue
 	if due {
-		t.credit, t.overdue = 0, c.store.cur.Now+max(s.lifetime/pauseShare, minPause)
+		t.credit = 0
+		t.overdue = now + max(s.lifetime/pauseShare, minPause)
 	}
+	isResting := t.rests > 0 && now < t.restUntil
 	switch {
-	case due && t.rests > 0 && c.store.cur.Now < t.restUntil:
+	case due && isResting:
 		t.rests--
 	case due || t.rowsBehind:
 		t.rowsBehind = s.takeTurns(func() (read, removed int) { return c.sweepRows(s) })
 	}
+	if !c.spill.Used() {
+		return
+	}
 	n := sweepTogether * c.store.perRecord
-	if c.spill.Used() && (due || t.elementsBehind || !s.lenient && c.spill.Unswept(&t.elements) >= n) {
+	// One record can add many elements, so the number of records alone does not keep up with them.
+	hasManyNewElements := !s.lenient && c.spill.Unswept(&t.elements) >= n
+	if due || t.elementsBehind || hasManyNewElements {
 		t.elementsBehind = s.takeTurns(func() (read, removed int) { return c.spill.Sweep(&t.elements, n, c.store.cur.Now) })
 	}
 }
@@ -123,8 +134,10 @@ func (c *Cache) sweepRows(s *sweep) (read, removed int) {
 	c.store.keys = encodedKeys{}
 	c.panicOnTierError(err)
 	t.rests = 0
-	if left == 0 && c.changes == nil {
-		t.rests, t.restUntil = sweepRests, c.store.cur.Now+s.lifetime/lifetimeShare
+	isFullSample := left == 0
+	if isFullSample && c.changes == nil {
+		t.rests = sweepRests
+		t.restUntil = c.store.cur.Now + s.lifetime/lifetimeShare
 	}
 	c.commitEvictions()
 	return read, removed
@@ -163,7 +176,7 @@ func (c *Cache) hasEntry(rowKey []byte) (bool, error) {
 	return c.store.find(&c.store.tables[group], binary.BigEndian.Uint32(rowKey[groupBytes:]), 0) != nil, nil
 }
 
-// pruneRow reports whether a field in mask has expired parts. If so, it sets cache.row to the rest
+// pruneRow reports whether a field in mask has expired parts. If so, it sets c.row to the rest
 // of the row, which is empty if nothing remains.
 func (c *Cache) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 	r := &c.rows
@@ -191,9 +204,11 @@ func (c *Cache) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 		}
 		switch len(c.pruned) - at {
 		case 0:
+			// The whole value has expired.
 			present &^= f.Bit
 			changed = true
 		case len(before) - len(r.rest):
+			// Pruning only removes, so a value of the same size is unchanged.
 		default:
 			changed = true
 		}
@@ -207,9 +222,12 @@ func (c *Cache) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 
 // appendPruned appends the unexpired part of a value in the row encoding.
 func appendPruned(dst []byte, f *entry.Field, value []byte, now int64) ([]byte, error) {
-	start, head := len(dst), 0
+	start := len(dst)
+	head := 0
 	if f.Format.Size == 0 {
-		dst, head = append(dst, 0, 0, 0, 0), 4
+		// The length precedes the value, and is filled in below.
+		dst = append(dst, 0, 0, 0, 0)
+		head = 4
 	}
 	dst, err := f.Prune(dst, value, now)
 	n := len(dst) - start - head

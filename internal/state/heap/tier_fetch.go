@@ -45,6 +45,7 @@ func (c *Cache) bind(hashes []uint32, capped bool) (complete bool) {
 // pin preserves and marks an entry that is about to be used. The entry is not evicted during the
 // current batch.
 func (c *Cache) pin(p entry.Ptr) {
+	// Any use counts as a change, because state is written through pointers that the store does not see.
 	c.store.delta.touched = c.store.seq
 	c.store.preserveEntry(p)
 	c.markUsed(p)
@@ -93,6 +94,7 @@ func (c *core) batchKey(i int) []byte {
 // fetchMissing creates entries for the sorted missing keys and fills them from the tier where it
 // has a row. It stops after room bytes of rows, and reports whether it has loaded all.
 func (c *Cache) fetchMissing(hashes []uint32, room int) (complete bool) {
+	// All room is made first, so that no entry moves while c.found points to it.
 	c.makeRoomFor(len(c.missing), func(i int) int { return int(c.store.batch[c.missing[i]]) - c.store.groups.First })
 	c.keys = c.keys[:0]
 	c.found = c.found[:0]
@@ -111,6 +113,7 @@ func (c *Cache) fetchMissing(hashes []uint32, room int) (complete bool) {
 	if len(c.keys) == 0 {
 		return true
 	}
+	// Loading drops the state that has expired, so it needs the time.
 	c.store.readTime()
 	err := c.tier.Fetch(c.keys, func(i int, row []byte) error { return c.loadEvicted(c.found[i], row, &room) })
 	if !c.endFetch(err) {
@@ -127,6 +130,7 @@ func (c *Cache) fetchMissing(hashes []uint32, room int) (complete bool) {
 // fetchRoom returns the bytes of rows after which a fetch stops. The limit of a batch is only an estimate.
 func (c *Cache) fetchRoom(capped bool) int {
 	if capped {
+		// batchLimit aims at one buffer, so only a batch whose rows are far above the mean is cut short.
 		return 2 * c.bufferBytes()
 	}
 	return math.MaxInt
@@ -145,6 +149,7 @@ func (c *Cache) endFetch(err error) (complete bool) {
 // is used up.
 func (c *Cache) loadEvicted(p entry.Ptr, row []byte, room *int) error {
 	err := c.loadRow(p, row)
+	// The timers are no longer among those of the keys without an entry.
 	for i := range c.store.domains {
 		if f := c.store.domains[i].field; f != nil && f.Has(p) {
 			c.countEvictedTimers(*entry.Hash(p), (*timers)(f.At(p)).ref, -1)
@@ -168,6 +173,7 @@ func (c *Cache) makeRoomFor(n int, group func(i int) int) {
 		c.makeRoom(group(from), uint32(to-from))
 		from = to
 	}
+	// The fetch that follows reads only committed rows.
 	c.commitEvictions()
 }
 
@@ -185,10 +191,12 @@ func (c *Cache) fetchHashes(refs []ref, capped bool) (complete bool) {
 	err := c.tier.ScanHashes(c.keys, func(i int, key, row []byte) error {
 		p, err := c.insertIfAbsent(refs[i], key[prefixBytes:])
 		if p == nil || err != nil {
+			// An entry takes precedence over the row of its key.
 			return err
 		}
 		return c.loadEvicted(p, row, &room)
 	})
+	// bindKey has left a reference to the tier's memory.
 	c.store.keys = encodedKeys{}
 	return c.endFetch(err)
 }
@@ -263,6 +271,7 @@ func (s *Store[K]) lookupCached(key K, hash uint32) bool {
 	s.one[0] = key
 	s.Bind(s.one[:], []uint32{hash})
 	if p := s.core.ptrs[0]; *entry.Bits(p)&entry.Present == 0 {
+		// Bind has made an empty entry, which Release removes again.
 		s.Release()
 		return false
 	}

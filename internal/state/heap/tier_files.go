@@ -108,6 +108,7 @@ func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapsho
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of operator %q: %w", f.core.operator, err)
 	}
+	// A file that the tier has compacted away is never listed again.
 	stored.keep(list)
 	return n, nil
 }

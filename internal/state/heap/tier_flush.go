@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -81,11 +82,8 @@ func (s *dirtyFlush) skip() {
 // startFlush returns the flush of a new snapshot, or nil if the snapshot is written from the tables
 // alone.
 func (c *Cache) startFlush() *dirtyFlush {
-	partial := c.alwaysFlush && !c.store.delta.on || c.spill.Used()
-	for i := range c.groups {
-		partial = partial || c.groups[i].partial
-	}
-	if !partial {
+	hasStateOnDisk := c.spill.Used() || slices.ContainsFunc(c.groups, func(g cachedGroup) bool { return g.partial })
+	if !c.storesFiles() && !hasStateOnDisk {
 		return nil
 	}
 	c.store.stopDeltas()
@@ -100,6 +98,7 @@ func (c *Cache) startFlush() *dirtyFlush {
 // awaitFlush blocks until dirty entries may be evicted again.
 func (c *Cache) awaitFlush() {
 	c.lastFlush.wait()
+	// reclaim calls recordFlush, after which the flushed entries count as clean.
 	c.store.reclaim()
 }
 
@@ -128,14 +127,17 @@ func (f *Frozen) FlushDirty(files bool) error {
 	case s.begun:
 		return s.err
 	}
-	s.begun, s.err = true, errNotFlushed
-	defer close(s.done) // also if a codec panics: the stage may be waiting
-	files, overlayOnly := files && f.HasFiles(), false
+	s.begun = true
+	s.err = errNotFlushed // It stays if a codec panics.
+	defer close(s.done)   // also if a codec panics: the stage may be waiting
+	files = files && f.HasFiles()
+	overlayOnly := false
 	if p := s.prev.wait(); p != nil {
 		s.flushed = max(s.flushed, p.flushed)
 		overlayOnly = files && p.cold*coldShare < p.hot
 	}
 	s.err = f.writeDirty(files, overlayOnly)
+	// The tier does not receive the overlay, so its entries must stay dirty.
 	if s.err == nil && !overlayOnly {
 		s.flushed = f.seq
 	}
@@ -176,6 +178,7 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 	if err := changes.Commit(); err != nil {
 		return c.cache.tierError(err)
 	}
+	// Only now may later patches rely on these rows.
 	for _, w := range f.flush.written {
 		c.cache.large.set(w.key, w.row)
 	}
@@ -213,6 +216,7 @@ func (f *Frozen) writeDirtyGroup(i int, tier, overlay Rows, overlayOnly bool) (e
 			runtime.Gosched() // give the stages priority
 		}
 		e := entry.Ptr(unsafe.Pointer(&s.entries[at]))
+		// The entry is a copy from before the barrier, so only its heat can make it count as changed since then.
 		hot := c.metaOf(e).changedSince(f.seq)
 		if hot {
 			f.flush.hot++

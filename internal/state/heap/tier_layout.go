@@ -43,6 +43,7 @@ func ExtendLayout(stored []snapshot.State, spilled bool, fields []*entry.Field) 
 	}
 	layout := slices.Clone(stored)
 	if spilled && len(added) > 0 && !ListsHeads(stored) {
+		// The stored rows use the next bit for their heads, so the added states must come after it.
 		layout = append(layout, headsState)
 	}
 	layout = append(layout, added...)

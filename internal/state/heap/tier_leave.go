@@ -50,11 +50,11 @@ func (s *survey) add(row []byte, bytes int) bool {
 	return s.bytes <= s.limit
 }
 
-// IsSurveyDue counts input records, and reports whether LeaveTier should be called. No batch may be bound, and the
-// store must have a tier.
+// IsSurveyDue counts input records, and reports whether LeaveTier should be called. No batch may be bound.
 func (c *Cache) IsSurveyDue(records int) bool {
 	l := &c.leaving
-	if !l.allowed || c.store.CanKeepByTime() {
+	isInMemory := c.store.CanKeepByTime()
+	if !l.allowed || isInMemory {
 		return false
 	}
 	l.wait -= int64(records)
@@ -62,7 +62,8 @@ func (c *Cache) IsSurveyDue(records int) bool {
 		return false
 	}
 	c.store.Release()
-	return len(c.store.pending) == 0 && c.store.holders.Load() <= 1 // Otherwise a snapshot still reads the tier.
+	// The tier cannot be replaced while a snapshot reads it. The store itself is one holder.
+	return len(c.store.pending) == 0 && c.store.holders.Load() <= 1
 }
 
 // LeaveTier moves all state from the tier to memory if a survey finds that it fits. It reports whether it has.
@@ -91,12 +92,14 @@ func (c *Cache) LeaveTier() bool {
 func (c *Cache) survey(s *survey) (fits bool, err error) {
 	n := int64(len(c.store.tables))
 	c.charge()
-	limit := (int64(c.arenaLimit())+c.store.usage.arrays)/2 - int64(c.store.arena.Live())
+	possible := int64(c.arenaLimit()) + c.store.usage.arrays
+	limit := possible/2 - int64(c.store.arena.Live())
 	first := c.leaving.first
 	c.leaving.first = (first + 1) % len(c.store.tables)
 	for i := range n {
 		s.limit = min(limit, 2*limit*(i+1)/n)
-		if err := c.surveyTable(s, (first+int(i))%len(c.store.tables)); err != nil || s.bytes > s.limit {
+		err := c.surveyTable(s, (first+int(i))%len(c.store.tables))
+		if err != nil || s.bytes > s.limit {
 			return false, err
 		}
 	}
@@ -176,8 +179,10 @@ func (c *Cache) forgetTier() {
 	if c.spill != nil {
 		c.spill.Reset(c.tier.Elements())
 	}
-	c.written, c.measured = false, false
-	c.flushed, c.lastFlush = 0, nil
+	c.written = false
+	c.measured = false
+	c.flushed = 0
+	c.lastFlush = nil
 	c.large.rows = nil
 	for _, s := range c.store.sweeps {
 		s.tier = tierSweep{}
@@ -186,6 +191,7 @@ func (c *Cache) forgetTier() {
 	c.share.Add(-c.evictedTimers.bytes())
 	c.evictedTimers = timerCounts{}
 	clear(c.groups)
+	// No entry has a row now, so a later flush must look at all of them.
 	for g := range c.store.tables {
 		if a := c.store.tables[g].array; a != nil {
 			for page := range a.dirty {

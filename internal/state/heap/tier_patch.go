@@ -85,6 +85,7 @@ type writtenRow struct {
 
 // hasLargeMap reports whether an entry has a large map.
 func (c *Cache) hasLargeMap(p entry.Ptr, v memory.View) bool {
+	// Only a large map counts its changes, so any snapshot number serves to ask for its total.
 	const never = 1<<32 - 1
 	for _, f := range c.store.maps {
 		if _, total := f.Changes(p, v, never); total > 0 {
@@ -123,7 +124,9 @@ func (c *Cache) appendPatch(dst []byte, p entry.Ptr, v memory.View, r largeRow) 
 	if err != nil {
 		return nil, err
 	}
-	if patches := r.patches + len(dst) - start; patches > r.base/patchShare || r.base+patches > maxRowValue {
+	patches := r.patches + len(dst) - start
+	// Every read of the row applies all its patches, and the result must still be a valid row.
+	if patches > r.base/patchShare || r.base+patches > maxRowValue {
 		return dst[:start], nil
 	}
 	return dst, nil
@@ -133,23 +136,30 @@ func (c *Cache) appendPatch(dst []byte, p entry.Ptr, v memory.View, r largeRow) 
 // if that is cheaper, to overlay, which may be nil.
 func (f *Frozen) writeLarge(key []byte, e entry.Ptr, tier, overlay Rows) (err error) {
 	c, s := f.core, f.scratch
-	r, to := c.cache.large.get(key), tier
+	r := c.cache.large.get(key)
+	to := tier
 	if s.value, err = c.cache.appendPatch(s.value[:0], e, f.view, r); err != nil {
 		return err
 	}
 	switch n := len(s.value); {
 	case n > 0 && overlay != nil && r.overlaid+n <= r.base/overlayShare:
-		r.overlaid, to = r.overlaid+n, overlay
+		// The tier's row stays as it is, so the next patch repeats these changes.
+		r.overlaid += n
+		to = overlay
 	case n > 0:
 		r = largeRow{since: f.seq, base: r.base, patches: r.patches + n}
 	default:
+		// No patch is possible, so the entry is written whole.
 		if s.value, err = c.cache.appendRow(s.value, e, f.view); err != nil {
 			return err
 		}
-		n, r = len(s.value), largeRow{}
+		n = len(s.value)
+		r = largeRow{}
 		if overlay != nil && f.patchSize(e, s.value, f.seq-1) > n/quietShare {
+			// The map changes so much that the tier's row would soon be replaced again.
 			to = overlay
 		} else if n >= minPatchedRow && f.patchSize(e, s.value, f.seq) <= n/restShare {
+			// The map has no changes since this very snapshot, so that size is what every patch would repeat.
 			r = largeRow{since: f.seq, base: n}
 		}
 	}
@@ -193,7 +203,9 @@ func foldRow(fields []*entry.Field, row []byte) (folded []byte, base int, err er
 		if err := r.start(rest); err != nil {
 			return nil, 0, err
 		}
-		if r.left == 0 || patched&^(present&r.left) != 0 {
+		// A patched field must be present both before the patch and in it.
+		patchesAbsentField := patched&^(present&r.left) != 0
+		if r.left == 0 || patchesAbsentField {
 			return nil, 0, errRow
 		}
 		for present = r.left; r.left != 0; {
@@ -220,6 +232,7 @@ func foldRow(fields []*entry.Field, row []byte) (folded []byte, base int, err er
 		patched, rest = uint32(mask), r.rest[1+n:]
 	}
 	if base == len(row) {
+		// No patch follows, so the row needs no copy.
 		return row, base, nil
 	}
 	folded = binary.AppendUvarint(make([]byte, 0, len(row)), uint64(present))

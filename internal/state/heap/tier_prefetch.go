@@ -6,7 +6,7 @@ import "slices"
 // are far apart, and each costs a block of every level of the tier. The rows of many timers share these blocks. So when a
 // due timer's key is on disk, the store makes a plan: a list of the timers that are due next, whose keys it loads in row
 // order. For example, if 100,000 windows end together, it reads their rows in one scan and not with 100,000 seeks.
-// With plans, "orders -job totals -keys 1000000000 -memory 64mb" of bench runs 2.3 times as fast.
+// With plans, "orders -job totals -keys 1000000000 -memory 64mb" of bench runs twice as fast.
 //
 // A plan only fills the cache. A key that the plan omits, or that is evicted again, is loaded when its timer is due.
 // A reference is the element of the timer wheel that stands for a key's earliest timer (timers.go).
@@ -30,7 +30,8 @@ type readAhead struct {
 	// refs[next:] are the references whose keys are still to be loaded, in row order.
 	refs []ref
 	next int
-	// The plan covers the references before the time through, and left more at that time.
+	// The plan covers the references before the time through, and left more at that time. It has ended if left is not
+	// positive.
 	through int64
 	left    int
 	// lasts is the number of due references after which the plan ends in any case. Otherwise a plan that covers one
@@ -42,16 +43,19 @@ type readAhead struct {
 func (a *readAhead) pass(due []ref) {
 	for _, r := range due {
 		if r.at > a.through {
-			a.left = -1
+			a.end()
 		} else if r.at == a.through {
 			a.left--
 		}
 	}
 	a.lasts -= len(due)
 	if a.lasts < 0 {
-		a.left = -1
+		a.end()
 	}
 }
+
+// end makes the plan cover no further reference.
+func (a *readAhead) end() { a.left = -1 }
 
 // loadAhead continues or renews the plan. absent is the number of due references that have needed a read.
 // It reports whether entries may have moved.
@@ -65,7 +69,9 @@ func (c *Cache) loadAhead(d *domain, absent int) bool {
 	}
 	step := a.refs[a.next:min(a.next+min(aheadStep, c.batchLimit()), len(a.refs))]
 	a.next += len(step)
-	step = c.withinTables(slices.DeleteFunc(step, func(r ref) bool { return !c.mayBeInTier(r) }))
+	// Batches may have loaded some of the keys since the plan was made.
+	step = slices.DeleteFunc(step, func(r ref) bool { return !c.mayBeInTier(r) })
+	step = c.withinTables(step)
 	if len(step) == 0 {
 		return false
 	}
@@ -83,11 +89,14 @@ func (c *Cache) withinTables(refs []ref) []ref {
 		for n < len(refs) && refs[n].where == refs[0].where {
 			n++
 		}
-		t, room := &c.store.tables[refs[0].where], n
-		if !c.mayGrow(int(refs[0].where), uint32(n)) {
-			room = min(n, int(t.limit/2))
+		g := int(refs[0].where)
+		room := n
+		if !c.mayGrow(g, uint32(n)) {
+			// The other half is for the entries that are pinned.
+			room = min(n, int(c.store.tables[g].limit/2))
 		}
-		kept, refs = append(kept, refs[:room]...), refs[n:]
+		kept = append(kept, refs[:room]...)
+		refs = refs[n:]
 	}
 	return kept
 }
@@ -108,10 +117,14 @@ func (c *Cache) planAhead(d *domain) {
 // collectAhead adds the references of the next keys to the plan, slot by slot. Cached keys count too, so
 // that the plan leaves room for them.
 func (c *Cache) collectAhead(d *domain, most int) {
-	a, inspected := &d.ahead, 0
+	a := &d.ahead
+	inspected := 0
 	for level, s := range d.wheel.upcoming {
-		before, room, whole := *a, most*refsPerKey, true
+		before := *a
+		whole := true
+		room := most * refsPerKey
 		if level == 0 {
+			// A part of such a slot is kept, so it must not exceed the limit even if it has no duplicates.
 			room = most
 		}
 		for r := range d.wheel.refsOf(s) {
@@ -121,11 +134,13 @@ func (c *Cache) collectAhead(d *domain, most int) {
 				break
 			}
 			a.cover(r.at)
+			// A reference with neither a row nor an entry belongs to a deleted timer.
 			if c.mayBeInTier(r) || c.store.lookup(d, r, c.store.start(r)) != nil {
 				a.refs = append(a.refs, r)
 			}
 		}
-		a.refs = a.refs[:len(before.refs)+len(sortRefs(a.refs[len(before.refs):]))]
+		distinct := sortRefs(a.refs[len(before.refs):])
+		a.refs = a.refs[:len(before.refs)+len(distinct)]
 		if !whole || len(a.refs) > most {
 			if level > 0 { // Only the lowest level is in the order in which references become due.
 				*a = before
@@ -139,7 +154,8 @@ func (c *Cache) collectAhead(d *domain, most int) {
 func (a *readAhead) cover(at int64) {
 	a.lasts += duePerCovered
 	if a.left == 0 || at > a.through {
-		a.through, a.left = at, 1
+		a.through = at
+		a.left = 1
 	} else if at == a.through {
 		a.left++
 	}
@@ -147,9 +163,12 @@ func (a *readAhead) cover(at int64) {
 
 // aheadLimit returns the number of keys that a plan may cover.
 func (c *Cache) aheadLimit() int {
+	// The tables can still grow into the room of the share. A table that has just doubled has about three positions for
+	// each entry.
 	entries := max(c.share.Room(), 0) / int64(3*int(c.store.size)+c.rowBytes)
 	for g := range c.store.tables {
 		entries += int64(c.store.tables[g].limit)
 	}
-	return int(min(entries, int64(c.arenaLimit()/max(c.rowBytes, 1)), maxAhead*aheadShare) / aheadShare)
+	inArena := int64(c.arenaLimit() / max(c.rowBytes, 1))
+	return int(min(entries, inArena, maxAhead*aheadShare) / aheadShare)
 }

@@ -2,12 +2,11 @@ package heap
 
 // A store may take memory that no other store needs yet. This file returns that memory when the budget recalls it.
 
-// OnRecall is memory.Share.OnRecall. The store must have a tier.
+// OnRecall is memory.Share.OnRecall.
 func (c *Cache) OnRecall(recall func()) { c.share.OnRecall(recall) }
 
 // ReturnMemory ends the current batch and, while the budget is overdrawn, shrinks the store towards an even part
-// of it. It does nothing while a snapshot holds the memory, so the budget repeats its recall. The store must
-// have a tier.
+// of it. It does nothing while a snapshot holds the memory, so the budget repeats its recall.
 func (c *Cache) ReturnMemory() {
 	c.store.Release()
 	if len(c.store.pending) > 0 {
@@ -17,12 +16,14 @@ func (c *Cache) ReturnMemory() {
 	// The stage answers a recall between two steps of an advance too, and the budget may repeat it.
 	pass := evictionPass{afterStep: true}
 	c.charge()
+	// The tables go first, because the arena's limit is what they leave of the share.
 	c.shrinkTables()
 	c.trim(pass)
 	c.vacateArena(pass)
 	c.charge()
 	c.share.Answered()
 	if c.store.Footprint() < before {
+		// The store that needs the memory may take it outside the pool, so the pool must not keep it.
 		c.store.pool.Trim()
 	}
 }
@@ -35,7 +36,7 @@ func (c *Cache) tableLimit() int64 {
 
 // shrinkTables halves the largest table until the budget is balanced or the tables are within their limit.
 func (c *Cache) shrinkTables() {
-	for share := c.share; share.Room() < 0 && c.store.usage.arrays > c.tableLimit(); c.charge() {
+	for c.share.Room() < 0 && c.store.usage.arrays > c.tableLimit() {
 		largest := 0
 		for g := range c.store.tables {
 			if c.store.tables[g].size > c.store.tables[largest].size {
@@ -45,6 +46,7 @@ func (c *Cache) shrinkTables() {
 		if !c.halve(largest) {
 			return
 		}
+		c.charge()
 	}
 }
 
@@ -73,15 +75,18 @@ func (c *Cache) halve(g int) bool {
 }
 
 // vacateArena empties the cache if the arena is far above its limit. Blocks never move, so the few entries
-// that trim leaves would hold most chunks for as long as no input replaces them.
+// that trim leaves would hold most chunks for as long as no input replaces them. An idle store would thus keep over ten
+// times its share; see TestIdleStoreReturnsItsArena of package lsm.
 func (c *Cache) vacateArena(pass evictionPass) {
+	// What the last attempt could not free raises the limit, or each recall would empty the cache in vain.
 	c.vacated = min(c.vacated, c.store.arena.Needed())
 	limit := max(c.arenaLimit(), c.vacated)*3/2 + minArena/2
 	if c.store.arena.Needed() <= limit {
 		return
 	}
 	c.store.arena.Compact()
-	if c.store.arena.Needed() > limit && c.bytesByTime() == 0 { // State by time soon replaces its blocks, or frees them all.
+	// Evicting does not free the chunks of state by time. Such state soon replaces its blocks, or frees them all.
+	if c.store.arena.Needed() > limit && c.bytesByTime() == 0 {
 		c.evictAll(pass)
 		c.store.arena.Compact()
 		c.vacated = c.store.arena.Needed()

@@ -16,7 +16,9 @@ const sampleRows = 256
 
 // restoreFromTier initializes the store from the rows of its tier.
 func (c *Cache) restoreFromTier() error {
-	c.written, c.flushed, c.store.seq = true, 1, 1
+	c.written = true
+	c.flushed = 1
+	c.store.seq = 1
 	c.store.readTime()
 	c.charge()
 	fits, err := c.fitsInMemory()
@@ -33,6 +35,7 @@ func (c *Cache) restoreFromTier() error {
 		case fits:
 			err = c.scanGroup(g, c.loadCleanRow)
 		case c.store.timed:
+			// A timer fires only if the wheel has its reference, so every row must be read once.
 			err = c.scanGroup(g, c.indexRowTimers)
 		default:
 			err = c.scanGroup(g, c.markPartial)
@@ -74,7 +77,9 @@ func (c *Cache) fitsInMemory() (bool, error) {
 	if err != nil || n == 0 {
 		return true, err
 	}
+	// The tier's estimate can be below the sample itself. The upper bound keeps 2*rows from overflowing.
 	rows := uint32(min(max(total*n/size, n), 1<<30))
+	// A table is about half full.
 	return c.share.Fits(c.store.bytesOf(2*rows) + max(total, size)), nil
 }
 
@@ -99,6 +104,7 @@ func (c *Cache) loadCleanRow(g int, key, row []byte) error {
 		}
 	}
 	if *entry.Bits(p)&entry.Present == 0 {
+		// All state of the row has expired, so the row is to be deleted.
 		c.store.markChanged(p)
 		c.store.empties = append(c.store.empties, c.store.locationOf(p))
 		c.store.removeEmpties() // now, because a table that grows moves its entries

@@ -16,6 +16,26 @@ import (
 // contain rows, so this format is versioned: see lsm.SupportsFormat. Patches may follow a row
 // (tier_patch.go).
 
+// A row key is the key group (2 bytes), the hash (4 bytes), both big-endian, and the encoded key.
+
+const (
+	groupBytes  = 2
+	prefixBytes = groupBytes + 4
+	// MinRowKey is the length in bytes of the shortest row key.
+	MinRowKey = prefixBytes
+)
+
+// appendPrefix appends the common prefix of all row keys with this hash.
+func appendPrefix(dst []byte, group int, hash uint32) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(group))
+	return binary.BigEndian.AppendUint32(dst, hash)
+}
+
+// appendRowKey appends the row key of an entry.
+func (c *Cache) appendRowKey(dst []byte, group int, p entry.Ptr, v memory.View) []byte {
+	return append(appendPrefix(dst, group, *entry.Hash(p)), c.store.encodedKey(p, v)...)
+}
+
 // appendRow appends the row of a non-empty entry.
 func (c *Cache) appendRow(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	return c.appendFields(dst, p, v, 0, 0)
@@ -82,6 +102,7 @@ type rowParser struct {
 // open starts parsing a row, with its patches applied.
 func (r *rowParser) open(fields []*entry.Field, row []byte) (err error) {
 	r.base = len(row)
+	// A smaller row has no patches, and is parsed only once.
 	if len(row) > minPatchedRow {
 		if row, r.base, err = foldRow(fields, row); err != nil {
 			return err
@@ -167,7 +188,9 @@ func (c *Cache) loadRow(p entry.Ptr, row []byte) error {
 		}
 		if _, ok := domainOf(f.Kind); ok {
 			t := (*timers)(f.At(p))
-			t.ref, t.indexed = ref, 1
+			// The wheel has kept the reference while the key was on disk.
+			t.ref = ref
+			t.indexed = 1
 		}
 	}
 	c.store.metaOf(p).seq |= inTierBit
@@ -175,11 +198,13 @@ func (c *Cache) loadRow(p entry.Ptr, row []byte) error {
 		c.noteLoaded(p, r.base, len(row))
 	}
 	c.noteRow(len(row))
+	// Most rows are too small to be heavy or to spill, and skip both checks.
 	if len(row) > minSpilledWhole {
 		c.heavy.noteLoaded(p, len(row))
 		c.spillEntry(p, c.cachedLimit)
 	}
 	if c.store.timed && *entry.Bits(p)&entry.Displaced != 0 {
+		// The row's reference leads to the primary home, where the entry is not.
 		c.store.reindex(p)
 	}
 	return nil

@@ -47,6 +47,7 @@ func (c *Cache) commitBytes() int { return min(c.bufferBytes()/16, 256<<10) }
 func (c *Cache) evictedLimit(f *entry.Field, _ entry.Ptr) int {
 	switch {
 	case c.share.IsNone():
+		// Tests use NoBudget to make every collection spill.
 		return -1
 	case f.Collection.Shape.HasTail():
 		return minSpilledTail
@@ -60,12 +61,16 @@ func (c *Cache) cachedLimit(f *entry.Field, p entry.Ptr) int {
 	case c.isOverfull():
 		return c.evictedLimit(f, p)
 	case f.Spilled(p) > 0:
+		// The collection is on disk already, so a long tail in memory would gain nothing.
 		return snapshot.PieceBytes
 	case c.writesRows():
+		// A flush encodes the whole row in memory.
 		return c.bufferBytes()
-	case f.Collection.Shape.HasTail(): // Its block must be able to double.
+	case f.Collection.Shape.HasTail():
+		// The collection is one block, which must be able to double within the arena's limit.
 		return max((c.arenaLimit()-c.store.arena.Live())/2, c.bufferBytes())
 	}
+	// All state fits in memory, and no row will be written.
 	return math.MaxInt
 }
 
@@ -75,11 +80,19 @@ func (c *Cache) isOverfull() bool {
 }
 
 // writesRows reports whether snapshots may write dirty entries as rows.
-func (c *Cache) writesRows() bool { return c.written || c.alwaysFlush && !c.store.delta.on }
+func (c *Cache) writesRows() bool { return c.written || c.storesFiles() }
+
+// storesFiles reports whether snapshots go through the tier even if it is empty. While deltas are possible, they are
+// cheaper than the tier's files.
+func (c *Cache) storesFiles() bool { return c.alwaysFlush && !c.store.delta.on }
 
 // shouldSpill reports whether a field of an entry can spill and is above its limit.
 func (c *Cache) shouldSpill(f *entry.Field, p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) bool {
-	if f.Spill == nil || !f.Has(p) || f.Collection.Busy != nil && f.Collection.Busy() {
+	if f.Spill == nil || !f.Has(p) {
+		return false
+	}
+	if f.Collection.Busy != nil && f.Collection.Busy() {
+		// An iteration is reading the elements in memory.
 		return false
 	}
 	n := limit(f, p)
@@ -124,6 +137,7 @@ func (c *Cache) finishSpills() {
 			}
 		}
 	}
+	// The snapshot sees only committed rows.
 	if c.spill.Table.Uncommitted() > 0 {
 		c.commitSpills()
 	}
@@ -131,6 +145,7 @@ func (c *Cache) finishSpills() {
 
 // commitSpills commits the buffered rows of collections, after any flush in progress.
 func (c *Cache) commitSpills() {
+	// Rows from after the barrier must not become part of the snapshot that is being flushed.
 	c.lastFlush.wait()
 	c.panicOnTierError(c.spill.Table.Commit())
 }
@@ -147,6 +162,7 @@ func (c spillHost) Grown(f *entry.Field, p entry.Ptr) {
 	if c.shouldSpill(f, p, c.cachedLimit) {
 		f.Spill.Flush(p)
 	}
+	// An overfull arena cannot wait for chance, so every collection that grows is measured.
 	if !c.isOverfull() {
 		c.nextCheck = c.store.arena.Allocated() + c.random.Uint64()%uint64(2*c.bufferBytes()/sizeChecks)
 	}
@@ -155,7 +171,12 @@ func (c spillHost) Grown(f *entry.Field, p entry.Ptr) {
 func (c spillHost) Wrote() {
 	c.store.stopDeltas()
 	c.written = true
-	if n := c.spill.Table.Uncommitted(); n >= c.commitBytes() && (n >= c.bufferBytes() || !c.lastFlush.inProgress()) {
+	n := c.spill.Table.Uncommitted()
+	if n < c.commitBytes() {
+		return
+	}
+	// A commit would wait for a flush in progress, so it is put off until the buffer is full.
+	if n >= c.bufferBytes() || !c.lastFlush.inProgress() {
 		c.commitSpills()
 	}
 }
@@ -170,7 +191,9 @@ func (c spillHost) WithOwner(rowKey []byte, fn func(p entry.Ptr)) {
 	c.panicOnTierError(c.store.bindKey(rowKey[prefixBytes:]))
 	c.store.bind([]uint32{binary.BigEndian.Uint32(rowKey[groupBytes:])}, bindAll)
 	fn(c.store.ptrs[0])
-	c.store.open, c.store.keys = false, encodedKeys{}
+	// The batch is ended by hand, because Release would begin another sweep inside the one that called.
+	c.store.open = false
+	c.store.keys = encodedKeys{}
 	c.store.empties = append(c.store.empties, c.store.locationOf(c.store.ptrs[0]))
 	c.store.removeEmpties()
 }

@@ -38,17 +38,26 @@ func (t *timerCounts) ofTime(at int64) *uint32 {
 // mayBeInTier reports whether the row of a reference may be in the tier.
 func (c *Cache) mayBeInTier(r ref) bool {
 	t := &c.evictedTimers
-	return t.byHash != nil && r.where&displacedRef == 0 && c.groups[r.where].partial && *t.ofTime(r.at) > 0 && *t.ofHash(r.hash) > 0
+	if t.byHash == nil {
+		// No key with a timer has been evicted.
+		return false
+	}
+	if r.where&displacedRef != 0 {
+		// A displaced entry gets an ordinary reference when it is evicted (detachTimers).
+		return false
+	}
+	return c.groups[r.where].partial && *t.ofTime(r.at) > 0 && *t.ofHash(r.hash) > 0
 }
 
 // countEvictedTimers adds 1 or -1 to the counters of a reference. A counter that has overflowed stays at its
-// maximum.
+// maximum: too high a count only costs reads, but one that reached 0 too early would lose a timer.
 func (c *Cache) countEvictedTimers(hash uint32, at int64, change int) {
-	t, share := &c.evictedTimers, c.share
+	t := &c.evictedTimers
 	if t.byHash == nil {
-		n := max(min(share.Guaranteed()/countShare, maxBuffer), 64)
-		t.byHash, t.byTime = make([]uint8, n), make([]uint32, n/8|1) // An odd number spreads round times.
-		share.Add(t.bytes())
+		n := max(min(c.share.Guaranteed()/countShare, maxBuffer), 64)
+		t.byHash = make([]uint8, n)
+		t.byTime = make([]uint32, n/8|1) // An odd number spreads round times.
+		c.share.Add(t.bytes())
 	}
 	if n := t.ofHash(hash); *n < math.MaxUint8 {
 		*n += uint8(change)
@@ -75,9 +84,12 @@ func (c *Cache) loadDue(d *domain) {
 		}
 	}
 	if len(absent) > 0 && !c.fetchHashes(sortRefs(absent), true) {
+		// The fetch has stopped at some row, so each reference without an entry needs loadRef.
 		clear(d.loaded)
 	}
-	if c.loadAhead(d, len(absent)) || len(absent) > 0 {
+	hasLoadedAhead := c.loadAhead(d, len(absent))
+	if hasLoadedAhead || len(absent) > 0 {
+		// Making room has moved the entries to which d.entries points.
 		c.store.relocate(d)
 	}
 }
