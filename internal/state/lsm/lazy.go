@@ -70,7 +70,7 @@ func (t *Tier) openDatabase(r role) error {
 	options := t.disk.options(t.name, t.dir, t.health, r)
 	db, err := pebble.Open(t.dir, options)
 	if err != nil {
-		return fmt.Errorf("open local state %s: %w", t.dir, withRemedy(err))
+		return fmt.Errorf("open local state %s: %w", t.dir, withOpenRemedy(err))
 	}
 	t.db, t.options, t.role = db, options, r
 	if r == forStore {

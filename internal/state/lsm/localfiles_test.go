@@ -163,6 +163,27 @@ func damageAtUse(t *testing.T, stores int, kind *regexp.Regexp, use int64, damag
 	return left.Load() <= 0
 }
 
+// Pebble compares the size of each table with its manifest when it opens a database.
+func TestTableIsShortenedBeforeItsDatabaseOpens(t *testing.T) {
+	c := &checkpointed{blobs: mem.New()}
+	d := open(t, Options{Dir: t.TempDir(), FS: noSyncFS{vfs.Default}, Incremental: true})
+	must(t, errors.Join(c.attempt(t, d, 2), d.Close()))
+	fs := errorfs.Wrap(noSyncFS{vfs.Default}, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind != errorfs.OpLock {
+			return nil
+		}
+		tables, err := filepath.Glob(filepath.Join(filepath.Dir(op.Path), "*.sst"))
+		for _, path := range tables {
+			err = errors.Join(err, os.Truncate(path, 100))
+		}
+		return err
+	}))
+	d = open(t, Options{Dir: t.TempDir(), FS: fs, Incremental: true})
+	if err := errors.Join(c.attempt(t, d, 1), d.Close()); !errors.Is(err, errUnsafeDir) {
+		t.Errorf("the error has no remedy: %v", err)
+	}
+}
+
 // The checkpoint directory is on the same file system, where a hard link would pass the damage on.
 func TestLocalFilesAreNotTheStoredFiles(t *testing.T) {
 	c := &checkpointed{blobs: file.New(t.TempDir())}

@@ -21,7 +21,7 @@ var errFewDescriptors = errors.New("raise the process's limit of open files (uli
 // withRemedy adds the remedy to an error that reports a full disk, too many open files or a corrupt local file.
 func withRemedy(err error) error {
 	switch {
-	case err == nil || errors.Is(err, errUnsafeDir) || errors.Is(err, errFullDisk) || errors.Is(err, errFewDescriptors):
+	case err == nil || hasRemedy(err):
 		return err
 	case errors.Is(err, syscall.EMFILE):
 		return fmt.Errorf("%w: %w", err, errFewDescriptors)
@@ -34,6 +34,22 @@ func withRemedy(err error) error {
 		return fmt.Errorf("%w: %w", err, errUnsafeDir)
 	}
 	return err
+}
+
+// hasRemedy reports whether an error already names its remedy.
+func hasRemedy(err error) bool {
+	return errors.Is(err, errUnsafeDir) || errors.Is(err, errFullDisk) || errors.Is(err, errFewDescriptors)
+}
+
+// withOpenRemedy is withRemedy for the error with which a database fails to open.
+func withOpenRemedy(err error) error {
+	err = withRemedy(err)
+	if hasRemedy(err) {
+		return err
+	}
+	// Pebble does not mark all damage as corruption, for example a table that is too short. The options are ours, and a
+	// restore has verified the files when it wrote them, so the directory is the cause that is left.
+	return fmt.Errorf("%w: %w", err, errUnsafeDir)
 }
 
 // corruptFile returns the error for a table that Pebble cannot find or read.
