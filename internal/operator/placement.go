@@ -249,7 +249,10 @@ func (k *Keyed) moveToStore(reason string) error {
 	}
 	done := k.beginDiskWork()
 	defer done()
-	k.main.Cache().AbsorbByTime()
+	// State also moves without a tier, so that its checkpoints can be deltas.
+	if cache := k.main.Cache(); cache != nil {
+		cache.AbsorbByTime()
+	}
 	if err := k.placement.op.MoveToStore(); err != nil {
 		return err
 	}
