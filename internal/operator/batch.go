@@ -48,9 +48,8 @@ type batch struct {
 	// records is the first of the records, each of recordSize bytes, or nil without ShowRecords.
 	records    unsafe.Pointer
 	recordSize uintptr
-	// keyStrings and recordStrings are what the batch refers to. keyOffsets locates the strings of a key.
-	keyStrings, recordStrings memory.Strings
-	keyOffsets                []uintptr
+	// strings locates the strings of the records.
+	strings memory.Strings
 	// repeated backs entries if all keys are equal.
 	repeated []entry.Ptr
 }
@@ -75,17 +74,18 @@ func (k *Keyed) Count(rows *stage.Rows, times []int64) {
 // BeginKeys is the rest of BeginBatch, for an operator that handles only some records of a batch through the
 // store, or handles them later. If times is nil, it fires no timers and cannot fail.
 func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) error {
-	b, overdue := &k.batch, times != nil && k.due.overdue()
-	b.keys, b.hashes = keys, hashes
+	b := &k.batch
+	b.keys = keys
+	b.hashes = hashes
 	k.beginStrings()
+	// Overdue timers fire for the bound keys before the first record, so such a batch cannot be bound in chunks.
+	overdue := times != nil && k.due.overdue()
 	b.prefetches = !overdue && keys.Len > chunkRecords && k.store.LookAhead(&b.ahead, hashes)
 	if b.prefetches {
-		b.keyStrings.Prefetch(0, chunkRecords)
 		b.ahead.Prefetch(0, chunkRecords)
 		k.bindChunk(0)
 		b.nextPrefetch = 0
 	} else {
-		b.keyStrings.Prefetch(0, keys.Len)
 		k.bindLimited(0)
 	}
 	if overdue {
@@ -99,13 +99,15 @@ func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) err
 	return nil
 }
 
-// beginStrings prepares the prefetching of strings.
+// beginStrings prepares the prefetching of the records' strings, which another core has written. Without it,
+// "orders -job reduce" of bench takes 1.05 times the CPU time.
 func (k *Keyed) beginStrings() {
 	b := &k.batch
-	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys.RawFirst(), k.keys.Size, b.keys.Len, b.keyOffsets), math.MaxInt
-	if records := k.Context.Current.Batch; records != nil && !k.Folds && k.Cursor.Arena.Live() > storingArena {
-		b.recordStrings = records.Strings()
-		if !b.recordStrings.Empty() {
+	b.nextStrings = math.MaxInt
+	storesRecords := !k.Folds && k.Cursor.Arena.Live() > storingArena
+	if records := k.Context.Current.Batch; records != nil && storesRecords {
+		b.strings = records.Strings()
+		if !b.strings.Empty() {
 			b.nextStrings = 0
 		}
 	}
@@ -183,7 +185,7 @@ func (k *Keyed) tickAt(i int) {
 	}
 	if i == b.nextStrings {
 		b.nextStrings += stringRecords
-		b.recordStrings.Prefetch(b.nextStrings, stringRecords)
+		b.strings.Prefetch(b.nextStrings, stringRecords)
 	}
 	switch {
 	case i != b.nextPrefetch:
@@ -196,9 +198,6 @@ func (k *Keyed) tickAt(i int) {
 			k.bindChunk(i)
 		}
 		b.ahead.Prefetch(i+chunkRecords, prefetchRecords)
-		if !b.keyStrings.Empty() {
-			b.keyStrings.Prefetch(i+chunkRecords, prefetchRecords)
-		}
 		k.store.PrefetchBlocks(i - b.first)
 		b.nextPrefetch += prefetchRecords
 	}

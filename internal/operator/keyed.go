@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
 )
 
@@ -78,7 +77,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	k.keys = k.factory.keys
 	k.maxEventTime = math.MinInt64
 	k.fire = k.fireTimer
-	k.timerKey, k.batch.keyOffsets = k.keys.NewPadded(), memory.StringOffsets(k.keys.Reflect)
+	k.timerKey = k.keys.NewPadded()
 	if k.states, err = k.declare(c, &k.Cursor); err != nil {
 		return err
 	}

@@ -133,6 +133,8 @@ func (o *intervalOp) receiveWithLogs(input int, rows *stage.Rows) error {
 	if err := o.BeginKeys(stored.Keys, stored.Hashes, stored.Times); err != nil {
 		return err
 	}
+	// Another core has written the strings. Without their prefetching, "orders -job join" of bench takes 1.14 times the
+	// CPU time.
 	strings := rows.Strings()
 	strings.Prefetch(0, prefetchLead)
 	for i, ts := range rows.Times {

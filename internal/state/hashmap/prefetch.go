@@ -11,7 +11,7 @@ import (
 // A lookup in a large map misses the CPU cache twice, in the index and in the entry, and only the user's
 // function knows the next map key. That key is often a field of the record, though. If the current record
 // contains the current map key, the same bytes of later records are taken as their map keys. A wrong guess
-// only prefetches the wrong memory.
+// only prefetches the wrong memory. Without this, "rate -job bigmap" of bench takes 1.8 times the CPU time.
 const (
 	// The cell of the index is prefetched cellLead records ahead, and the entry entryLead records ahead.
 	cellLead, entryLead = 6, 3

@@ -9,6 +9,14 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
+// This file prefetches the memory of later records and timers. A part of it stays only while it saves a twentieth on a
+// job of bench. These are the CPU times of "orders -backend heap" without each part, relative to those with it:
+//
+//	LookAhead       sessions  1.09
+//	PrefetchBlocks  buffer    1.26
+//	prefetchLayers  buffer    1.16
+//	resolveAhead    buffer    1.06
+
 const (
 	// Tables of up to cachedTables bytes stay in the CPU's nearest caches. With more than
 	// uncachedState bytes in the tables and the arena, most accesses miss them.
@@ -156,13 +164,6 @@ func (c *core) prefetches() bool {
 // pairBytes returns how much of a home is prefetched. That includes the next position, which is
 // where most other keys are found, and which the removal of an entry reads.
 func (c *core) pairBytes() uintptr { return min(2*c.size, maxPrefetch) }
-
-// prefetchPairs starts to load the positions and the position after each.
-func (c *core) prefetchPairs(positions []entry.Ptr) {
-	if c.prefetches() {
-		memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(positions))), len(positions)), c.pairBytes())
-	}
-}
 
 // PrefetchOnly sets entry.Field.ForTimers for all states except one, or clears it for all if only is nil.
 func (c *core) PrefetchOnly(only *entry.Field) {

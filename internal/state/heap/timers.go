@@ -269,7 +269,6 @@ func (c *core) resolve(d *domain) {
 		t := &c.tables[r.where&^displacedRef]
 		d.entries[i] = c.at(t, c.start(r))
 	}
-	c.prefetchPairs(d.entries[d.next:])
 	var sum uint64
 	for _, p := range d.entries[d.next:] {
 		sum += *(*uint64)(unsafe.Pointer(p)) + *(*uint64)(unsafe.Add(unsafe.Pointer(p), d.field.Off))
