@@ -15,6 +15,7 @@
 #   bench/compare.sh live [FLAG ...] [ROW ...]
 #   bench/compare.sh downtime [FLAG ...]
 #   bench/compare.sh cores [totals] [events]
+#   bench/compare.sh release [COMMIT] [JOB ...]
 #
 # Three groups of the default run have other baselines, and can be named as jobs: "timely"
 # compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
@@ -56,6 +57,8 @@
 #
 # cores compares Weir on one core with Weir on more; see cores.sh.
 #
+# release compares the working tree with a release or another commit, in about 15 minutes; see release.sh.
+#
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
 # Flink and, for Kafka jobs, of a broker, which both systems then share (KAFKA:
@@ -95,7 +98,8 @@ json() { sed -n "s/.*\"$1\":\([0-9.e+-]*\).*/\1/p"; }  # NAME
 anchor() { sed -n "s/.*$1=\([0-9.]*\).*/\1/p" | tail -1; } # NAME
 
 # build builds a benchmark as deploy/Dockerfile builds a job.
-build() { CGO_ENABLED=0 go build -trimpath -tags timetzdata -ldflags=-w -o "$bin/$1" "./$1"; } # NAME
+build_flags=(-trimpath -tags timetzdata -ldflags=-w)
+build() { CGO_ENABLED=0 go build "${build_flags[@]}" -o "$bin/$1" "./$1"; } # NAME
 
 # start_broker starts a broker, unless one is running.
 start_broker() {
@@ -317,7 +321,7 @@ if [[ ${1:-} == @(orders|budget|tables|live|downtime) ]]; then
   "compare_$1" "${@:2}"
   exit
 fi
-if [[ ${1:-} == @(events|cores) ]]; then
+if [[ ${1:-} == @(events|cores|release) ]]; then
   . "./$1.sh"
   "compare_$1" "${@:2}"
   exit
