@@ -6,6 +6,7 @@ It writes a module with N units, each with struct types of its own, and int64 or
   tables   a table, a JoinOn, a GroupBy with agg.Sum and a Serve; all units join one shared table
   streams  a Kafka JSON source, Map, Filter, KeyBy, a windowed Aggregate, a Process with a state.Value
            and a state.Map, an IntervalJoin and a Kafka sink
+  patterns a Kafka JSON source, KeyBy and a Match with two steps
   plain    the program without units; N is ignored
   shop     the job of bench/shop, with 16 tables and 30 joins and groupings; N is ignored
   FILE.go  that program, given by its absolute path; N is ignored
@@ -38,18 +39,19 @@ func regions(j *stream.Job) table.Table[int64, Region] {
 
 # TestFunctionsPerUnit reads these files too. A # stands for the number of the unit.
 HERE = os.path.dirname(os.path.abspath(__file__))
-STREAMS, TABLES = (open(os.path.join(HERE, name)).read() for name in ("streams.txt", "tables.txt"))
+STREAMS, TABLES, PATTERNS = (open(os.path.join(HERE, k + ".txt")).read() for k in ("streams", "tables", "patterns"))
 
 
 def program(kind, n):
     shared, unit, setup, call = {
         "tables": (TABLES_SHARED, TABLES, "\tr := regions(j)\n", "\tunit#(j, r)\n"),
         "streams": ("", STREAMS, "", "\tunit#(j)\n"),
+        "patterns": ("", PATTERNS, "", "\tunit#(j)\n"),
         "plain": ("", "", "", ""),
     }[kind]
     def repeat(text): return "".join(text.replace("#", str(i)) for i in range(n))
     body = shared + repeat(unit) + "\nfunc build(j *stream.Job) {\n" + setup + repeat(call) + "}\n"
-    weir = "agg codec connector/kafka runner state stream table watermark window".split()
+    weir = "agg codec connector/kafka pattern runner state stream table watermark window".split()
     paths = ["time"] + ["github.com/weirstream/weir/" + p for p in weir]
     used = [p for p in paths if re.search(r"\b%s\." % p.split("/")[-1], body + HEAD)]
     return HEAD % "\n".join('\t"%s"' % p for p in used) + body

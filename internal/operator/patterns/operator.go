@@ -22,14 +22,11 @@ import (
 // separately, so the results do not depend on the steps in which the watermark advances. Most records
 // wait in a queue instead, and need no timer; see ordering.
 type matchOp struct {
-	operator.Keyed
+	recordContext
 	matchState
 	ordering
-	spec    *spec
-	steps   []matcher.Step
-	matcher *matcher.Matcher
-	// A record that is not in the queue waits for the watermark in waiting. It moves to captured if a step captures it.
-	waiting  *timeline.Records
+	spec     *spec
+	matcher  *matcher.Matcher
 	captured records
 	late     operator.Late
 	// expired counts the partial matches that time out.
@@ -37,12 +34,8 @@ type matchOp struct {
 	// timedOut and shed are nil without their options.
 	timedOut, shed *stage.Emitter
 
-	// current is the record that is being matched. rejected is true once a condition has failed on it. All
-	// further conditions are then false.
-	current  erased.Ref
+	// rejected is true once a condition has failed on the current record. All further conditions are then false.
 	rejected bool
-	// resultTime is the earliest time of the current results.
-	resultTime int64
 	// sent is the last watermark before the final one that the operator has passed on.
 	sent int64
 	// passedFinal is true once the advance to the final watermark is complete.
@@ -57,7 +50,8 @@ const (
 func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.declare(r, o.spec)
 	o.waiting = timeline.Declare(&o.Cursor, timeline.Config{Name: waitingState, Waits: true}, o.spec.stored.In(r))
-	o.captured = o.spec.newRecords(o)
+	o.failure = &o.firstError
+	o.captured = o.spec.newRecords(&o.recordContext)
 	o.declareLarge(r)
 	o.In[0].Receive = o.Loop(o.add)
 	o.OnTimer = o.onTimer

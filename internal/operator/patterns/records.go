@@ -5,7 +5,9 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -26,10 +28,25 @@ type records interface {
 	matched(c matcher.Chain)
 }
 
+// recordContext is the part of a matchOp that generic code uses. No field or method of it may lead to matchState: a
+// job compiles the methods of every instantiated type that its generic code can reach, about a thousand functions.
+type recordContext struct {
+	operator.Keyed
+	// failure is that of the operator's matchState.
+	failure *firstError
+	steps   []matcher.Step
+	// A record that is not in the queue waits for the watermark in waiting. It moves to captured if a step captures it.
+	waiting *timeline.Records
+	// current is the record that is being matched.
+	current erased.Ref
+	// resultTime is the earliest time of the current results.
+	resultTime int64
+}
+
 // typedRecords implements records.
 type typedRecords[T any] struct {
 	deferredMap[matcher.RecordID, T]
-	op *matchOp
+	op *recordContext
 	// emit emits the result of the user's function for match.
 	emit  func(at int64)
 	match pattern.Match[T]
@@ -38,10 +55,10 @@ type typedRecords[T any] struct {
 // Record reads a captured record. pattern.Captures calls it.
 func (r *typedRecords[T]) Record(id matcher.RecordID) T {
 	if !r.op.waiting.Immutable { // The caller may change the record, so it needs a decoded copy.
-		r.op.check(r.Flush())
+		r.op.failure.check(r.Flush())
 	}
 	v, found, err := r.Get(id)
-	r.op.require(found, err)
+	r.op.failure.require(found, err)
 	return v
 }
 
@@ -68,7 +85,7 @@ func (r *typedRecords[T]) read(c matcher.Chain) erased.Ref {
 		}
 	}
 	r.match.Records = records
-	if r.op.err != nil {
+	if r.op.failure.err != nil {
 		return erased.Ref{}
 	}
 	return erased.RefTo(&r.match)
@@ -78,7 +95,7 @@ func (r *typedRecords[T]) matched(c matcher.Chain) {
 	o := r.op
 	if !r.read(c).IsNil() {
 		at := max(o.resultTime, r.match.Records[len(r.match.Records)-1].Time.UnixMilli())
-		o.check(o.Context.TryStored(stage.Stored{Value: &r.match, EventTime: at}, func() error {
+		o.failure.check(o.Context.TryStored(stage.Stored{Value: &r.match, EventTime: at}, func() error {
 			r.emit(at)
 			return nil
 		}))

@@ -27,7 +27,7 @@ type spec struct {
 	lateTag, timeoutTag, shedTag string
 
 	stored     declare.Storable
-	newRecords func(*matchOp) records
+	newRecords func(*recordContext) records
 	// plain is true if the records have the default codec and satisfy isPlain, which sets times.
 	plain bool
 	times []erased.Field
@@ -38,7 +38,7 @@ type spec struct {
 //go:noinline
 func Add[K comparable, T, Out any](c *declare.Call, p pattern.Pattern[T], emit func(K, pattern.Match[T]) Out) declare.Stream {
 	s := &spec{stored: c.Store(declare.StorableOf[T]())}
-	s.newRecords = func(o *matchOp) records {
+	s.newRecords = func(o *recordContext) records {
 		out := stage.OutOf[Out](o.Main)
 		r := &typedRecords[T]{op: o}
 		r.emit = func(at int64) { out.Emit(emit(*erased.As[K](o.LoadKey()), r.match), at) }

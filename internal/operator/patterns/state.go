@@ -1,7 +1,6 @@
 package patterns
 
 import (
-	"errors"
 	"math"
 
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
@@ -27,8 +26,7 @@ type matchState struct {
 
 	// loadedAny is true if load has found partial matches, and loadedMore if it has found more than their list.
 	loadedAny, loadedMore bool
-	// err is the first error. It ends the attempt once the matcher has returned.
-	err error
+	firstError
 }
 
 const partialMatchesState = "partial matches"
@@ -51,23 +49,6 @@ func (s *matchState) declareLarge(r *state.Registry) {
 	s.members = state.MapIn[matcher.Slot, matcher.Member](r, "group members")
 	s.passes = state.ValueIn[int32](r, "passes")
 	s.runs = state.MapIn[matcher.RunID, matcher.RunEntry](r, "runs")
-}
-
-var errMatchState = errors.New("the state of the pattern is corrupt: an entry that another entry refers to is missing")
-
-// check keeps the first error.
-func (s *matchState) check(err error) {
-	if err != nil && s.err == nil {
-		s.err = err
-	}
-}
-
-// require is check for the result of reading an entry that must exist.
-func (s *matchState) require(found bool, err error) {
-	s.check(err)
-	if !found {
-		s.check(errMatchState)
-	}
 }
 
 // matchedUntil returns the time up to which the key's records have been matched, or math.MinInt64 if

@@ -26,6 +26,7 @@ func TestFunctionsPerUnit(t *testing.T) {
 	for _, k := range []unitKind{
 		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 870},
 		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 550},
+		{"patterns", "codec connector/kafka pattern stream watermark", `import "time"`, 650},
 	} {
 		n := functionsOf(t, k, 2) - functionsOf(t, k, 1)
 		if n < 100 || n > k.limit {
@@ -63,6 +64,10 @@ func functionsOf(t *testing.T, k unitKind, units int) int {
 	symbols := must(exec.Command("go", "tool", "nm", archive).Output())
 	if call := regexp.MustCompile(` U ` + module + `/\S+\(\*(Keyed\)\.(Tick|Seek)|Slot\)\.Paged)\n`).Find(symbols); call != nil {
 		t.Errorf("a job does not inline%s", call)
+	}
+	// Of the states of a pattern, only the map of captured records depends on a type of the job.
+	if method := regexp.MustCompile(` T \S+\[\S*/matcher\.(Partial|Capture|Member|RunEntry)\b.*`).Find(symbols); method != nil {
+		t.Errorf("a job compiles%s: keep patterns.matchState out of reach of generic code", method)
 	}
 	return len(regexp.MustCompile(`(?m)^ *[0-9a-f]+ T `).FindAll(symbols, -1))
 }
