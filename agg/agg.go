@@ -1,10 +1,17 @@
 // Package agg provides aggregators, which compute a result incrementally from the records of a
 // window or of an aggregating state.
 //
-// [Count], [Sum], [SumFloat], [Avg], [Min], [Max], [First], [Last], [Top], [TopFunc] and [DistinctExact] are exact.
-// [QuantileOf], [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their error. [Collect]
-// keeps all values, [Reduce] applies your own function, and [Fields] combines several aggregators into
-// a struct. For anything else, implement [Aggregator].
+// [Count], [Sum], [SumFloat], [Avg], [Variance], [StdDev], [Min], [Max], [First], [Last], [Top], [TopFunc] and
+// [DistinctExact] are exact. [QuantileOf], [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their
+// error. [Collect] keeps all values, [Reduce] applies your own function, [Fields] combines several aggregators into
+// a struct, and [Filter] gives an aggregator a condition. For anything else, implement [Aggregator].
+//
+// # No records
+//
+// An aggregator has no records in an empty window, or if a [Filter] has rejected them all. [Count], [Sum],
+// [SumWrapping], [Distinct] and [DistinctExact] then have the result 0. All others have no result, and that includes
+// [Fields] and [Pair] as a whole. Without a result, a window or a running aggregate emits nothing, and a group of a
+// table has no row. A field of Fields is then zero with [Into], and nil with [IntoPointer].
 package agg
 
 // Aggregator folds records of type In into an accumulator and reads a result from it.
@@ -29,8 +36,8 @@ package agg
 // accumulator has ignored. Commutative() bool reports whether the result is the same for every order
 // of the records and of the merges. If it is, tumbling and sliding event-time windows without a
 // trigger may add records to partial accumulators before the shuffle, which relieves a hot key.
-// Counts, integer sums, Min, Max, distinct counts and quantiles are commutative, and so are Fields and
-// Pair of these.
+// Counts, integer sums, Min, Max, distinct counts and quantiles are commutative, and so are
+// Fields, Pair and Filter of these.
 //
 // Snapshots store the schemas of the types inside the accumulators of this package. That includes a
 // wrapper that holds such an Aggregator in a field and returns its Kind. If the wrapper adds bytes to the

@@ -18,7 +18,11 @@ func First[T any](at func(T) time.Time) Aggregator[T, []byte, T] {
 }
 
 // Last is like [First], but keeps the record with the latest time. Of several records with that time, it too keeps the
-// lowest by contents. To keep the record that arrives last, use [Reduce].
+// lowest by contents.
+//
+// To keep the record that arrives last, use [Reduce] with a function that returns its second argument. That works in
+// tumbling, calendar, session and count windows. Sliding and cumulative event-time windows merge their slices in the
+// order of time, so there Reduce keeps the last arrival of the latest slice.
 func Last[T any](at func(T) time.Time) Aggregator[T, []byte, T] {
 	return newByTime(accformat.Latest, at)
 }

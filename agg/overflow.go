@@ -23,6 +23,14 @@ type splittable interface {
 	Remainder(err error) func(acc erased.Ref)
 }
 
+// remainder returns nil unless the aggregator is splittable.
+func remainder(aggregator any, err error) func(erased.Ref) {
+	if a, ok := aggregator.(splittable); ok {
+		return a.Remainder(err)
+	}
+	return nil
+}
+
 func (sum[T, N]) Remainder(err error) func(erased.Ref) { return sumRemainder(err) }
 
 func (a *fieldsAggregator[In, R]) Remainder(err error) func(erased.Ref) {
@@ -58,11 +66,9 @@ func sumRemainder(err error) func(erased.Ref) {
 }
 
 // failedPart returns the index of the part that has returned err, and that part's Remainder.
-func (l nestedList) failedPart(err error) (index int, remainder func(erased.Ref)) {
+func (l nestedList) failedPart(err error) (index int, rest func(erased.Ref)) {
 	if e, ok := errors.AsType[*partError](err); ok {
-		if part, ok := l[e.index].aggregator.(splittable); ok {
-			return e.index, part.Remainder(e.err)
-		}
+		return e.index, remainder(l[e.index].aggregator, e.err)
 	}
 	return 0, nil
 }

@@ -271,7 +271,14 @@ func (s *side[Acc]) size(acc *Acc) int {
 // within reports whether the accumulator can be written in place: it has a fixed layout, or it is
 // flat and still starts at dst.
 func (s *side[Acc]) within(acc *Acc, dst []byte) bool {
-	return s.part.layout != nil || cap(*flat(acc)) > 0 && cap(dst) > 0 && &(*flat(acc))[:1][0] == &dst[:1][0]
+	if s.part.layout != nil {
+		return true
+	}
+	b := *flat(acc)
+	if len(b) == 0 { // A Filter has rejected all records. The other part must not be copied for each of them.
+		return true
+	}
+	return cap(dst) > 0 && &b[0] == &dst[:1][0]
 }
 
 // write stores the accumulator in dst. A flat accumulator is already there.

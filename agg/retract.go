@@ -89,6 +89,26 @@ func floatOfRank(rank uint64) float64 {
 	return math.Float64frombits(rank &^ signBit)
 }
 
+// retractableFilter restricts inner, which may be nil, to the rows that keep accepts. noRows is the Result for a group
+// without such rows.
+func retractableFilter(inner *retract.Aggregate, keep, noRows func(erased.Ref) bool) *retract.Aggregate {
+	if inner == nil {
+		return nil
+	}
+	// The first term counts the accepted rows. The terms of inner cannot show that there are none: Fields then has no
+	// result, although a count among its members has the result 0.
+	terms := append([]retract.Term{{Kind: retract.Sum, Of: one}}, inner.Terms...)
+	for i, term := range terms {
+		terms[i].Keep = func(row erased.Ref) bool { return keep(row) && term.Takes(row) }
+	}
+	return &retract.Aggregate{Terms: terms, Result: func(values []retract.Value, out erased.Ref) bool {
+		if values[0].Number == 0 {
+			return noRows(out)
+		}
+		return inner.Result(values[1:], out)
+	}}
+}
+
 func (a *fieldsAggregator[In, R]) Retractable() *retract.Aggregate { return a.set.retractable() }
 
 // retractable returns nil unless all members are retractable.

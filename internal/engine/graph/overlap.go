@@ -22,7 +22,7 @@ var runningKinds = []string{"running-aggregate", "running-top", "reduce"}
 var (
 	sumKind       = memberKind(`sum(-wrapping|-float)?([,) ]|$)`)
 	rankingKind   = memberKind(`(ranking|top)\(([2-9]|\d\d+)[,)]`)
-	statisticKind = memberKind(`(count|avg)([,) ]|$)|quantile\(`)
+	statisticKind = memberKind(`(count|avg|variance)([,) ]|$)|quantile\(`)
 )
 
 // memberKind matches at the start of "KIND", of the members in "pair(KIND,KIND)", and in "fields(NAME: KIND LAYOUT)".

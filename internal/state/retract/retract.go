@@ -32,7 +32,12 @@ type Term struct {
 	Of func(row erased.Ref) (number uint64, ok bool)
 	// Append replaces Of for a Distinct. It appends the value of a row.
 	Append func(dst []byte, row erased.Ref) []byte
+	// Keep is nil, or selects the rows of the term. Of and Append are not called for the others.
+	Keep func(row erased.Ref) bool
 }
+
+// Takes reports whether a row belongs to the term.
+func (t *Term) Takes(row erased.Ref) bool { return t.Keep == nil || t.Keep(row) }
 
 // Bag counts the occurrences of values. It is outside the Total, because it grows with the rows.
 type Bag interface {

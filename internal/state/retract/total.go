@@ -46,6 +46,9 @@ func (t *Total) Add(a *Aggregate, row erased.Ref) {
 	t.Changes++
 	for i := range a.Terms {
 		term, p := &a.Terms[i], &t.parts[i]
+		if !term.Takes(row) {
+			continue
+		}
 		if term.Kind == Distinct {
 			if t.count(i, term, row, 1) == 1 {
 				p.low++
@@ -65,6 +68,9 @@ func (t *Total) Remove(a *Aggregate, row erased.Ref) {
 	t.Changes++
 	for i := range a.Terms {
 		term, p := &a.Terms[i], &t.parts[i]
+		if !term.Takes(row) {
+			continue
+		}
 		if term.Kind == Distinct {
 			if t.count(i, term, row, -1) == 0 {
 				p.low--

@@ -45,6 +45,11 @@ func windowFeatures() []feature {
 		operator("records of sliding windows", apply(byPair, sliding)),
 	}, variations([]feature{
 		operator("cumulative windows", count(byRecord, window.Cumulative(life, life/2))),
+		operator("windows with conditions", func(in records) records {
+			result := func(key string, _ window.Span, _ float64) record { return record{Key: key} }
+			spread := agg.Filter(agg.StdDevPop(record.number), record.odd)
+			return stream.Aggregate(stream.KeyBy(in, byRecord), "op", sliding, spread, result)
+		}),
 		operator("empty windows", count(byPair, tumbling, stream.EmitEmptyWindows(life))),
 		operator("windows in processing time", count(byRecord, window.Tumbling(life, window.ProcessingTime()))),
 		operator("windows of the latest records", count(byPair, tumbling, stream.LatestBy(record.key))),

@@ -62,6 +62,9 @@ func tableFeatures() []feature {
 		operator("groups of a table", func(in records) records {
 			return changes(pairs(recentRows(in), agg.Max(record.number)))
 		}),
+		operator("groups with a condition", func(in records) records {
+			return changes(pairs(recentRows(in), agg.Filter(agg.DistinctExact(record.number), record.odd)))
+		}),
 		operator("join of tables", func(in records) records {
 			all := recentRows(in)
 			odd := table.Filter(all, func(_ string, r record) bool { return r.odd() })

@@ -97,6 +97,7 @@ func (w *twins) add(in bids) {
 	addTwins(w, in, "fixed", agg.Sum(checkedPrice))
 	addTwins(w, in, "flat", agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)))
 	addTwins(w, in, "encoded", priceCounts{})
+	addTwins(w, in, "filtered", agg.Filter(agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)), rare))
 }
 
 func (w *twins) wantSameOutput(t *testing.T) {

@@ -141,6 +141,7 @@ func TestOnlyAggregatesThatMiscountAreReported(t *testing.T) {
 		"active keys":             {sliding, overAll(recent, agg.Count[event]()), overlap},
 		"average of the same key": {sliding, averageByKey, ""},
 		"average of totals":       {totals, overAll(hours, agg.Avg(amount)), replace},
+		"variance of totals":      {totals, overAll(hours, agg.StdDev(amount)), replace},
 		"totals of each minute":   {totalsByMinute, overAll(minutes, topFour), ""},
 		"totals of an hour":       {totalsByMinute, overAll(hours, topFour), replace},
 		"function of the user":    {totals, reduced, ""},

@@ -2,6 +2,7 @@ package shop
 
 import (
 	"math/big"
+	"slices"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/table"
@@ -81,6 +82,41 @@ func largest(orders Orders) table.Table[table.Pair[int64, int], int64] {
 			emit(i+1, o.ID)
 		}
 	})
+}
+
+// histogram counts the orders with 0 to 4 items, with 5 to 9 items, and so on.
+func histogram(orders Orders) table.Table[int64, int64] {
+	return table.GroupBy(orders, "histogram", func(o Order) int64 { return o.Items / 5 * 5 }, agg.Count[Order]())
+}
+
+// couponCounts returns the set of the numbers of coupons in each customer's orders.
+func couponCounts(orders Orders) table.Table[int64, []int] {
+	lists := table.GroupBy(orders, "lists", Order.customer, agg.Collect(func(o Order) int { return len(o.Coupons) }))
+	return table.Map(lists, func(_ int64, all []int) []int { return slices.Compact(slices.Sorted(slices.Values(all))) })
+}
+
+// firstItems returns the numbers of items in each customer's first two orders.
+func firstItems(orders Orders) table.Table[int64, []int64] {
+	first := table.GroupBy(orders, "first", Order.customer, agg.Top(2, func(o Order) int64 { return -o.ID }))
+	return table.Map(first, func(_ int64, earliest []Order) (items []int64) {
+		for _, o := range earliest {
+			items = append(items, o.Items)
+		}
+		return items
+	})
+}
+
+// firstName returns the minimum of the customers' names.
+func firstName(customers Customers) table.Table[struct{}, string] {
+	names := table.Map(customers, func(_ int64, c Customer) string { return c.Name })
+	least := agg.Reduce(func(a, b string) string { return min(a, b) })
+	return table.GroupBy(names, "least", func(string) struct{} { return struct{}{} }, least)
+}
+
+// discounted counts each customer's orders with a coupon. A customer without such an order has the count 0.
+func discounted(orders Orders) table.Table[int64, int64] {
+	hasCoupon := func(o Order) bool { return len(o.Coupons) > 0 }
+	return table.GroupBy(orders, "discounted", Order.customer, agg.Filter(agg.Count[Order](), hasCoupon))
 }
 
 // spending returns the exact sum of each customer's prices.

@@ -58,5 +58,12 @@ func TestQueries(t *testing.T) {
 		return withoutOrders(constant(j, map[int64]Customer{7: {"Al"}, 8: {"Bo"}}), o)
 	})
 	expect(t, "map[{7 1}:2 {7 2}:1]", func(_ *stream.Job, o Orders) table.Table[table.Pair[int64, int], int64] { return largest(o) })
+	expect(t, "map[0:1 5:2]", func(_ *stream.Job, o Orders) table.Table[int64, int64] { return histogram(o) })
+	expect(t, "map[7:[0 1 2]]", func(_ *stream.Job, o Orders) table.Table[int64, []int] { return couponCounts(o) })
+	expect(t, "map[7:[5 9]]", func(_ *stream.Job, o Orders) table.Table[int64, []int64] { return firstItems(o) })
+	expect(t, "map[{}:Al]", func(j *stream.Job, _ Orders) table.Table[struct{}, string] {
+		return firstName(constant(j, map[int64]Customer{7: {"Bo"}, 8: {"Al"}, 9: {"Cy"}}))
+	})
+	expect(t, "map[7:2]", func(_ *stream.Job, o Orders) table.Table[int64, int64] { return discounted(o) })
 	expect(t, "map[7:10000000000000000.35]", func(_ *stream.Job, o Orders) table.Table[int64, string] { return spending(o) })
 }
