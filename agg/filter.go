@@ -16,8 +16,8 @@ import (
 // not counted as skipped. If keep rejects all records, the result is that of a for no records; see the package comment.
 //
 // keep may be called several times for a record, and must give the same answer each time. A panic in keep is treated
-// like a panic in the function of a. A nil keep is an error when the job is built. If the accumulator of a is itself a
-// pointer, Init must not leave it nil, because it is also stored after a rejected record.
+// like a panic in the function of a. A nil keep is an error when the job is built. If the accumulator of a is itself
+// a pointer, Init must not leave it nil, because it is also stored after a rejected record.
 //
 // Filter has the accumulator, the Kind and the optional methods of a. A restore therefore accepts a condition that is
 // added, changed or removed, without a warning: a stored accumulator keeps its records, and the new condition applies

@@ -18,6 +18,14 @@ import (
 
 func even(n int64) bool { return n%2 == 0 }
 
+// mapBag is a retract.Bag in memory.
+type mapBag map[string]int64
+
+func (b mapBag) Count(value []byte, delta int64) int64 {
+	b[string(value)] += delta
+	return b[string(value)]
+}
+
 // checkFilter compares Filter with a on the accepted records. isZero is true if a has the result 0 for no records.
 func checkFilter[Acc, Out any](t *testing.T, a agg.Aggregator[int64, Acc, Out], isZero bool) {
 	t.Helper()
@@ -28,7 +36,7 @@ func checkFilter[Acc, Out any](t *testing.T, a agg.Aggregator[int64, Acc, Out], 
 	}
 
 	rows := []int64{4, 9, -6, 4, 0, 8, -7, 3}
-	described, total := retract.Of(filtered), new(retract.Total)
+	described, total := retract.Of(filtered), &retract.Total{Bag: mapBag{}}
 	if described != nil {
 		total.Reset(described)
 		for i := range rows {
@@ -133,6 +141,18 @@ func TestFilterKeepsRowsExactly(t *testing.T) {
 	forRows := short.(interface{ ForRows() any }).ForRows().(lists)
 	if got, _ := result(t, forRows, nil, []int64{1, 2}, []int64{}); !reflect.DeepEqual(got, [][]int64{nil, {}}) {
 		t.Errorf("got %#v", got)
+	}
+}
+
+// SELECT count(*), count(DISTINCT coupon), where an order may have no coupon.
+func TestOneOfSeveralAggregatesLeavesRecordsOut(t *testing.T) {
+	type stats struct{ Orders, Coupons int64 }
+	given := func(coupon string) bool { return coupon != "" }
+	a := agg.Fields(
+		agg.Into(func(s *stats) *int64 { return &s.Orders }, agg.Count[string]()),
+		agg.Into(func(s *stats) *int64 { return &s.Coupons }, agg.Filter(agg.DistinctExact(same[string]), given)))
+	if got, _ := result(t, a, "spring", "", "spring"); got != (stats{3, 1}) {
+		t.Errorf("got %+v", got)
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"math"
 )
 
-// Variance computes the sample variance, which divides by n-1, like VAR_SAMP in SQL. NaN values are skipped and counted.
-// There is no result unless two other values were added. An infinite value makes the result NaN. If the squares of the
-// deviations overflow a float64, the result is +Inf or NaN.
+// Variance computes the sample variance, which divides by n-1, like VAR_SAMP in SQL. NaN values are skipped and
+// counted. There is no result unless two other values were added. An infinite value makes the result NaN. If the
+// squares of the deviations overflow a float64, the result is +Inf or NaN.
 //
 // The numbers are converted to float64. The result stays accurate for large numbers that are close together, such as
 // meter readings, but its last digits depend on the order of the records and of the merges, as those of [Avg] do.
@@ -55,7 +55,7 @@ func (m *Moments) add(v float64) {
 	}
 }
 
-// merge is the pairwise update of Chan, Golub and LeVeque. It adds only terms that are not negative, so nothing cancels.
+// merge is the pairwise update of Chan, Golub and LeVeque. It adds no negative term, so nothing cancels.
 func (m *Moments) merge(o *Moments) {
 	skipped := m.NaN + o.NaN
 	switch {

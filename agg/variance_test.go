@@ -61,6 +61,12 @@ func TestVarianceEqualsExactArithmetic(t *testing.T) {
 	}
 }
 
+func TestStandardDeviationOfMeterReadings(t *testing.T) {
+	if got, _ := result(t, agg.StdDevPop(same[float64]), 4e9+1, 4e9+7, 4e9+1, 4e9+7); !(math.Abs(got-3) < 1e-12) {
+		t.Errorf("the standard deviation is %v, want 3", got)
+	}
+}
+
 func TestVarianceOfSpecialValues(t *testing.T) {
 	sample, population := agg.Variance(same[float64]), agg.VariancePop(same[float64])
 	nan, inf, r := math.NaN(), math.Inf(1), rand.New(rand.NewPCG(1, 1))

@@ -58,7 +58,8 @@ func twoPassDeviation(prices []int64) float64 {
 	return math.Sqrt(squares / float64(max(len(prices), 1)))
 }
 
-func windowStats[Acc any](in bids, id string, w window.Assigner, a agg.Aggregator[bid, Acc, stats], opts ...stream.Option) bids {
+func windowStats[Acc any](in bids, id string, w window.Assigner, a agg.Aggregator[bid, Acc, stats],
+	opts ...stream.Option) bids {
 	return stream.Aggregate(byKey(in), id, w, a, func(key string, span window.Span, s stats) bid {
 		return roundedNote(fmt.Sprint(id, key, span), s)
 	}, opts...)
@@ -178,7 +179,8 @@ func TestPanicOfAConditionIsDiverted(t *testing.T) {
 
 // The restored job asks for another result of the same accumulator.
 func TestGoldenVariance(t *testing.T) {
-	job := func(out *collect.Sink[bid], gate *jobtest.Gate, a agg.Aggregator[bid, agg.Moments, float64]) func(*stream.Job) {
+	type spread = agg.Aggregator[bid, agg.Moments, float64]
+	job := func(out *collect.Sink[bid], gate *jobtest.Gate, a spread) func(*stream.Job) {
 		return func(j *stream.Job) {
 			note := func(key string, _ window.Span, v float64) bid { return bid{Key: key, Note: fmt.Sprint(v)} }
 			stream.To(stream.Aggregate(byKey(goldenInput(j, gate)), "spread", window.Tumbling(time.Hour), a, note), "out", out)
@@ -208,11 +210,14 @@ func TestWindowsInWhichReduceKeepsTheLastArrival(t *testing.T) {
 		"sliding":       {window.Sliding(20*ms, 10*ms), false}, "cumulative": {window.Cumulative(20*ms, 10*ms), false},
 	} {
 		h := streamtest.New(t, func(in bids) bids {
-			return stream.Aggregate(byKey(in), "last", c.windows, last, func(_ string, _ window.Span, b bid) bid { return b })
+			return stream.Aggregate(byKey(in), "last", c.windows, last, func(_ string, s window.Span, b bid) bid {
+				return bid{Price: s.Start, At: b.At}
+			})
 		}, streamtest.Timestamps(bid.time))
 		h.Push(bid{At: 2}, bid{At: 12}, bid{At: 7}) // The third bid joins two sessions.
 		h.End()
-		got := h.Take()
+		// The sliding window from 10 ms on lacks the third bid.
+		got := slices.DeleteFunc(h.Take(), func(b bid) bool { return b.Price == 10 })
 		if keeps := len(got) > 0 && got[len(got)-1].At == 7; keeps != c.keeps {
 			t.Errorf("%s windows have the results %v", name, got)
 		}

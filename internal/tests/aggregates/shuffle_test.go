@@ -97,7 +97,6 @@ func (w *twins) add(in bids) {
 	addTwins(w, in, "fixed", agg.Sum(checkedPrice))
 	addTwins(w, in, "flat", agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)))
 	addTwins(w, in, "encoded", priceCounts{})
-	addTwins(w, in, "filtered", agg.Filter(agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)), rare))
 }
 
 func (w *twins) wantSameOutput(t *testing.T) {
@@ -179,7 +178,11 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 			r, gate := rand.New(rand.NewPCG(uint64(seed), 0)), jobtest.NewGate()
 			w := &twins{windows: shapes[seed%3], lateness: time.Duration(seed%2) * 30 * ms, diverts: seed >= 6}
 			items := slices.Concat(w.skewed(r, 0, n), []jobtest.Item[bid]{jobtest.Hold[bid](gate)}, w.skewed(r, n/100, n))
-			build := func(j *stream.Job) { w.add(jobtest.Script(j, "in", items...)) }
+			build := func(j *stream.Job) {
+				in := jobtest.Script(j, "in", items...)
+				w.add(in)
+				addTwins(w, in, "filtered", agg.Filter(agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)), rare))
+			}
 			path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 1 + r.IntN(3)}, gate, build)
 			gate.Open()
 			defer w.wantSameOutput(t)
