@@ -147,6 +147,7 @@ func (a *Arena) Alloc(n int) Handle {
 		a.Fail(violation("Alloc of %d bytes", n))
 	}
 	want := uint64(max(n, 1)+headerBytes+unit-1) / unit
+	// A large block has a run of its own, which consists of whole chunks.
 	if want > maxSmall {
 		if want = (want + chunkUnits - 1) &^ (chunkUnits - 1); want > maxChunks/2*chunkUnits {
 			a.Fail(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", n))
@@ -165,7 +166,8 @@ func (a *Arena) Alloc(n int) Handle {
 			a.refill(class, units)
 		}
 		h = Handle(a.next)
-		a.next, a.left = a.next+units, a.left-units
+		a.next += units
+		a.left -= units
 		if a.left > 0 && a.extent > cachedBytes {
 			a.View().PrefetchRange(Handle(a.next), 0, freshBytes)
 		}
@@ -179,7 +181,8 @@ func (a *Arena) Alloc(n int) Handle {
 	return h
 }
 
-// refill replaces the unused rest with room for a block of the class.
+// refill replaces the unused rest with room for a block of the class. It tries the arena's own free memory before it
+// takes more from the pool.
 func (a *Arena) refill(class int, units uint32) {
 	a.retireRest()
 	if a.isSparse() {
@@ -191,19 +194,25 @@ func (a *Arena) refill(class int, units uint32) {
 			return
 		}
 	}
+	// The arena needs room again, so it stops waiting for retired runs to become empty.
 	for n := 0; n < sweepRuns && a.ebb.retired > 0; n++ {
 		a.reviveRun()
 		if a.split(class) {
 			return
 		}
 	}
+	// The pool can merge free large blocks with their neighbors, and may then serve this block from them.
 	a.releaseLarge()
 	if a.extendByRemainder(units) {
 		return
 	}
-	if units = max(units, uint32(min(max(a.extent, firstBytes), chunkBytes)/unit)); a.extend(units) == nil {
+	runBytes := min(max(a.extent, firstBytes), chunkBytes)
+	units = max(units, uint32(runBytes/unit))
+	if a.extend(units) == nil {
 		return
 	}
+	// The budget or the handles are used up. Merging all free blocks may yield the room, or return enough runs for
+	// another try.
 	a.compact()
 	if a.split(class) {
 		return
@@ -248,16 +257,21 @@ func (a *Arena) extend(units uint32) error {
 }
 
 func (a *Arena) addRun(b []byte) {
-	i := max(len(a.runs), 1)
+	i := max(len(a.runs), 1) // The first block of a run 0 would have the zero Handle.
 	if last := len(a.vacant) - 1; last >= 0 {
-		i, a.vacant = a.vacant[last], a.vacant[:last]
+		i = a.vacant[last]
+		a.vacant = a.vacant[:last]
 	}
 	for len(a.runs) <= i {
-		a.runs, a.chunks = append(a.runs, nil), append(a.chunks, nil)
+		a.runs = append(a.runs, nil)
+		a.chunks = append(a.chunks, nil)
 	}
-	a.runs[i], a.chunks[i] = b, unsafe.Pointer(unsafe.SliceData(b))
-	a.next, a.left = uint32(i<<chunkShift), uint32(len(b)/unit)
+	a.runs[i] = b
+	a.chunks[i] = unsafe.Pointer(unsafe.SliceData(b))
+	a.next = uint32(i << chunkShift)
+	a.left = uint32(len(b) / unit)
 	a.extent += len(b)
+	// A peak may come and go between two calls of Tidy.
 	a.ebb.tide.Observe(a.live)
 	a.copies = max(a.copies, a.withheld)
 }
@@ -300,6 +314,7 @@ func (a *Arena) Free(h Handle) {
 	p := a.header(h)
 	a.live -= uint64(p.units)
 	a.sweeper.freed += uint64(p.units)
+	// A block that is younger than the newest pending snapshot is in none of them.
 	if e := p.epoch; e <= a.newest {
 		a.deferred = append(a.deferred, deferral{h, e, a.newest})
 		a.withheld += uint64(p.units)

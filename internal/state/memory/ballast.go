@@ -14,7 +14,8 @@ const (
 	// maxBallast is the size of a ballast, unless that exceeds 1/ballastShare of a memory limit.
 	maxBallast   = 32 << 20
 	ballastShare = 32
-	// frequentCycles is the number of collections between two checks that is too high.
+	// frequentCycles is the number of collections between two checks that is too high. A Kafka source with bounded
+	// fetches has a small heap, and spends a fifth of its time on collections until it has a ballast.
 	frequentCycles = 10
 )
 
@@ -56,8 +57,10 @@ func (b *Ballast) observe(c collector) {
 	if b.limit > 0 {
 		size = min(size, uint64(b.limit)/ballastShare)
 	}
+	collectsOften := c.cycles-b.cycles >= frequentCycles
 	// The live heap includes the ballast of another job in this process.
-	if c.cycles-b.cycles >= frequentCycles && c.live < size {
+	isHeapSmall := c.live < size
+	if collectsOften && isHeapSmall {
 		b.held = make([]byte, size)
 	}
 	b.cycles = c.cycles

@@ -69,6 +69,7 @@ func (b *Budget) Recall() {
 	if b.free.Load() >= 0 {
 		return
 	}
+	// The guarantees divide half of the memory, so twice a guarantee is an even part of all of it.
 	limit := 2*b.guaranteed(b.large.Load()) + minRecalled
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -121,6 +122,7 @@ func (s *Share) Guaranteed() int64 {
 	if s.isLarge() {
 		return b.guaranteed(b.large.Load())
 	}
+	// A small share would add itself to the large shares by growing.
 	return max(b.guaranteed(b.large.Load()+1), b.small)
 }
 
@@ -157,11 +159,13 @@ func (s *Share) set(taken int64, onDisk bool) {
 	b := s.budget
 	b.free.Add(s.taken - taken)
 	oldLarge, oldSmall := s.weight()
-	s.taken, s.onDisk = taken, onDisk
+	s.taken = taken
+	s.onDisk = onDisk
 	large, small := s.weight()
 	b.large.Add(large - oldLarge)
 	b.divided.Add(oldSmall - small)
 	held := large * (taken + s.surplus)
+	// A share that has shrunk may be able to return what it had to keep at the last recall.
 	if s.held.Swap(held) > held {
 		s.kept.Store(0)
 	}

@@ -35,7 +35,8 @@ func (t *ByteString) short() []byte { return unsafe.Slice(&t[1], t[0]>>1) }
 
 // block returns the handle and the length of a long string.
 func (t *ByteString) block() (Handle, int) {
-	h, n := binary.LittleEndian.Uint32(t[4:]), int(binary.LittleEndian.Uint32(t[:])>>1)
+	h := binary.LittleEndian.Uint32(t[4:])
+	n := int(binary.LittleEndian.Uint32(t[:]) >> 1)
 	if n >= hugeBytes {
 		upper := h % chunkUnits
 		return Handle(h - upper), int(upper)*hugeBytes + n%hugeBytes
@@ -45,7 +46,8 @@ func (t *ByteString) block() (Handle, int) {
 
 func (t *ByteString) setLong(h Handle, n int) {
 	if n >= hugeBytes {
-		h, n = h+Handle(n/hugeBytes), hugeBytes+n%hugeBytes
+		h += Handle(n / hugeBytes)
+		n = hugeBytes + n%hugeBytes
 	}
 	binary.LittleEndian.PutUint64(t[:], uint64(h)<<32|uint64(n)<<1|1)
 }
@@ -79,7 +81,9 @@ func (t *ByteString) Frozen(v View) []byte {
 func (t *ByteString) Set(a *Arena, b []byte, width uintptr) {
 	if t.long() {
 		h, _ := t.block()
-		if block := a.Bytes(h, 0); len(b) >= int(width) && fits(len(b), cap(block)) && a.Writable(h) {
+		block := a.Bytes(h, 0)
+		staysLong := len(b) >= int(width)
+		if staysLong && fits(len(b), cap(block)) && a.Writable(h) {
 			copy(block[:len(b)], b)
 			t.setLong(h, len(b))
 			return
@@ -138,6 +142,7 @@ func (t *ByteString) Open(a *Arena) []byte {
 
 // Close stores b, the possibly modified or reallocated result of Open.
 func (t *ByteString) Close(a *Arena, b []byte) {
+	// In the first two cases b is still where Open left it, so only the length is new.
 	switch {
 	case !t.long() && sameStart(b, t[1:]):
 		t[0] = byte(len(b) << 1)
@@ -149,7 +154,7 @@ func (t *ByteString) Close(a *Arena, b []byte) {
 		if len(b) <= maxShort {
 			t.Init(a, b, ByteStringSize)
 		} else {
-			t.initLong(a, b, len(b)+len(b)/2)
+			t.initLong(a, b, len(b)+len(b)/2) // The next Open can append without a copy.
 		}
 		a.Free(old)
 	}

@@ -15,13 +15,49 @@
 // # Invariants
 //
 //   - State memory must not hold Go pointers.
-//   - Freed memory is kept for reuse, because the first touch of a page is the largest cost. The pool
-//     returns memory to the system only in exchange for a run that is larger than all free runs, and
-//     after a peak has passed. A Tide decides when that is.
 //   - An arena does not reuse a freed block while a pending snapshot may read it. Callers check
 //     Arena.Writable before they change a block in place.
 //   - A Pool is safe for concurrent use. An Arena belongs to one goroutine; only a frozen View may
 //     be read from another.
+//
+// # When memory returns to the system
+//
+// Freed memory is kept for reuse, because the first touch of a page is the largest cost. It goes from
+// an arena to the pool, and from there to the system, and each step has its own conditions. Nothing
+// runs in the background: each step happens within a call by an owner of memory.
+//
+// Arena.Free only makes a block reusable in its arena, as soon as no pending snapshot reads it.
+// Blocks never move, so a single live block keeps its whole run, which has up to 64 KiB unless the
+// block is larger. An empty run goes to the pool, where other stores can use it, in these cases:
+//
+//   - After a peak. The owner calls Arena.Tidy regularly. When the arena's Tide reports a fall and no
+//     snapshot is pending, the next calls release the empty runs, and keep new blocks out of the sparse
+//     runs so that those become empty too (giveback.go). A Tide reports a fall by a third at once,
+//     unless the amount grew back soon after the last fall. Then it must first stay low for 64
+//     checkpoints or about 16,000 batches. Tidy leaves an arena of up to 1 MiB alone.
+//   - Tidy finds the arena above the limit that the owner passes.
+//   - Alloc finds no free block of the right size, and merges free blocks before it grows the arena
+//     (Arena.refill).
+//   - The owner calls Arena.Compact or Arena.Close.
+//
+// Arrays, such as those of hash tables, come directly from the pool. Their owners replace them after a
+// peak, by a Tide of their own (heap/shrink.go). A Budget frees nothing itself; Budget.Recall asks the
+// caches to do so (heap/tier_recall.go).
+//
+// Pool.Free returns nothing to the system. The pool does that only in these cases:
+//
+//   - Pool.Trim finds more than 16 MiB free, and more than an eighth of the pool. It returns all that
+//     it can. Tidy calls it for the runs of a past peak, and a store calls it after it has shrunk its
+//     tables or timers, or has answered a recall.
+//   - No free run is large enough for an allocation, although more than 16 MiB and more than 1/32 of
+//     the pool are free. The pool then returns free runs until they make up for what it takes
+//     (Pool.carve).
+//   - An allocation or Pool.Charge would exceed the pool's budget. The pool tries the same exchange
+//     before it fails.
+//   - Pool.Close unmaps everything.
+//
+// Before Close, only free runs of at least 64 KiB return, and their addresses stay mapped for later
+// use. Where the runs come from the Go heap, nothing returns before Close.
 //
 // # Checks
 //

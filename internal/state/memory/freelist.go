@@ -44,7 +44,9 @@ func (a *Arena) push(h Handle) {
 	p := a.header(h)
 	class, _ := sizeClass(p.units)
 	next := a.free[class]
-	p.epoch, *a.links(h), a.free[class] = 0, links{next: next}, h
+	p.epoch = 0
+	*a.links(h) = links{next: next}
+	a.free[class] = h
 	if next != 0 {
 		a.links(next).prev = h
 	}
@@ -78,7 +80,8 @@ func (a *Arena) pushRange(h Handle, units uint32) {
 		piece := classBelow(units)
 		a.header(h).units = piece
 		a.push(h)
-		h, units = h+Handle(piece), units-piece
+		h += Handle(piece)
+		units -= piece
 	}
 }
 
@@ -94,7 +97,8 @@ func (a *Arena) split(class int) bool {
 	for last, _ := sizeClass(chunkUnits); class <= last; class++ {
 		if h := a.free[class]; h != 0 {
 			a.unlink(h, class)
-			a.next, a.left = uint32(h), a.header(h).units
+			a.next = uint32(h)
+			a.left = a.header(h).units
 			return true
 		}
 	}
@@ -108,6 +112,7 @@ func (a *Arena) isSparse() bool { return a.extent-int(a.live+a.withheld)*unit > 
 func (a *Arena) sweepOnCredit() {
 	const price = chunkUnits / sweepCredit
 	s := &a.sweeper
+	// Credit is not saved beyond one visit to each run.
 	s.freed = min(s.freed, uint64(len(a.runs))*price)
 	n := min(s.freed/price, sweepRuns)
 	s.freed -= n * price
@@ -157,14 +162,15 @@ func (a *Arena) unlinkRun(i int) (used uint32) {
 // linkRun merges the free blocks of a run, which are in no list, and adds them to the lists. It returns an empty run to
 // the pool.
 func (a *Arena) linkRun(i int) {
-	first, size := Handle(i<<chunkShift), uint32(len(a.runs[i])/unit)
+	first := Handle(i << chunkShift)
+	size := uint32(len(a.runs[i]) / unit)
 	for at := uint32(0); at < size; {
 		start := at
 		for at < size && a.header(first+Handle(at)).epoch == 0 {
 			at += a.header(first + Handle(at)).units
 		}
 		switch at - start {
-		case 0:
+		case 0: // The block is allocated or deferred.
 			at += a.header(first + Handle(at)).units
 		case size:
 			a.releaseRun(i)
@@ -180,7 +186,8 @@ func (a *Arena) releaseRun(i int) {
 	a.extent -= size
 	a.copies -= min(a.copies, uint64(size/unit))
 	a.pool.Free(a.runs[i])
-	a.runs[i], a.vacant = nil, append(a.vacant, i)
+	a.runs[i] = nil
+	a.vacant = append(a.vacant, i)
 }
 
 // releaseLarge returns the free blocks that are whole runs to the pool.

@@ -33,23 +33,31 @@ func (a *Arena) Tidy(limit int) {
 	if a.extent <= keptBytes {
 		return
 	}
-	e, runs := &a.ebb, sweepRuns
+	e := &a.ebb
+	runs := sweepRuns
 	if a.live == e.tide.last {
 		runs = idleRuns
 	}
-	if e.tide.HasFallen(a.live) && len(a.pending) == 0 {
+	// The tide must see every call. While a snapshot is pending, the freed blocks that it reads still fill their runs,
+	// so a visit would find little to return. The tide then repeats its report.
+	hasFallen := e.tide.HasFallen(a.live)
+	if hasFallen && len(a.pending) == 0 {
 		e.tide.Shrunk()
 		e.owed = len(a.runs)
 	}
-	if e.owed > 0 || a.Needed() > limit || e.retired > 0 {
+	// Deferred blocks keep their runs from becoming empty, and Alloc reclaims them only as it needs them.
+	wantsEmptyRuns := e.owed > 0 || a.Needed() > limit || e.retired > 0
+	if wantsEmptyRuns {
 		for n := 0; a.scan > 0 && n < runs*chunkUnits/sweepRuns; n++ {
 			a.reclaim()
 		}
 	}
 	switch {
 	case e.owed > 0 && a.scan == 0:
+		// Each run is visited only once, so the visits wait until no reclaimable block counts as used.
 		a.retireSparse(min(e.owed, runs))
 	case e.owed == 0 && a.Needed() > limit:
+		// No peak has passed, but the owner needs a smaller arena. Only the runs that are already empty can go.
 		a.releaseLarge()
 		a.sweepOnCredit()
 	}
@@ -73,15 +81,16 @@ func (a *Arena) retireSparse(n int) {
 			continue
 		}
 		used := a.unlinkRun(i)
-		if used == 0 || 2*int(used)*unit >= len(a.runs[i]) {
-			a.linkRun(i)
+		isHalfFull := 2*int(used)*unit >= len(a.runs[i])
+		if used == 0 || isHalfFull {
+			a.linkRun(i) // It releases an empty run.
 			continue
 		}
 		e.held[i] = used
 		e.retired++
 	}
 	if e.owed == 0 && len(a.deferred) == 0 {
-		a.deferred = nil
+		a.deferred = nil // Its capacity is that of the peak.
 	}
 }
 
@@ -89,7 +98,9 @@ func (e *ebb) isRetired(run int) bool { return run < len(e.held) && e.held[run] 
 
 // leaveRetired frees a block of a retired run.
 func (a *Arena) leaveRetired(h Handle) {
-	e, i, p := &a.ebb, int(h>>chunkShift), a.header(h)
+	e := &a.ebb
+	i := int(h >> chunkShift)
+	p := a.header(h)
 	p.epoch = 0
 	e.held[i] -= p.units
 	if e.held[i] == 0 {
@@ -118,7 +129,7 @@ func (a *Arena) Compact() { a.compact() }
 func (p *Pool) Trim() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if free := p.carved - p.inUse; canReturn && free > max(p.carved/8, minReturned) {
+	if free := p.carved - p.inUse; canReturn && free > max(p.carved/trimShare, minReturned) {
 		p.returnFree(int(free))
 	}
 }

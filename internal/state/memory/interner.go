@@ -49,6 +49,7 @@ func (in *Interner) chains(a *Arena) []Handle {
 
 func (in *Interner) chainOf(a *Arena, b []byte) *Handle {
 	chains := in.chains(a)
+	// The number of chains is no power of two, so 32 bits of the hash are scaled to it.
 	return &chains[maphash.Bytes(in.seed, b)>>32*uint64(len(chains))>>32]
 }
 
@@ -99,15 +100,18 @@ func (in *Interner) Remove(a *Arena, h Handle) {
 
 // rehash makes twice as many chains as there are blocks.
 func (in *Interner) rehash(a *Arena) {
-	old, chains := in.buckets, in.chains(a)
+	old := in.buckets
+	chains := in.chains(a)
 	in.buckets = a.Alloc(2 * in.blocks * handleSize)
 	in.seed = maphash.MakeSeed()
 	clear(in.chains(a))
 	for _, h := range chains {
 		for h != 0 {
-			chain, block := in.chainOf(a, a.View().Interned(h)), a.interned(h)
+			chain := in.chainOf(a, a.View().Interned(h))
+			block := a.interned(h)
 			next := block.next
-			block.next, *chain = *chain, h
+			block.next = *chain
+			*chain = h
 			h = next
 		}
 	}

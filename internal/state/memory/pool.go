@@ -26,8 +26,11 @@ const (
 	maxGrowth = 64 << 20
 	// minReturned is the amount of free memory below which only the budget makes the pool return any.
 	minReturned = 16 << 20
-	// The pool returns free memory before it grows, if more than 1/freeShare of its memory is free.
+	// The pool returns free memory before it grows, if more than 1/freeShare of its memory is free. Tables that grow
+	// by a fifth leave gaps that no later table fits into, so the share is small (TestGrowingRunsLeaveFewGaps).
 	freeShare = 32
+	// Trim returns the free memory if that is more than 1/trimShare of the pool.
+	trimShare = 8
 )
 
 // Pool allocates runs of state memory. It is safe for concurrent use; it is
@@ -126,14 +129,17 @@ func (p *Pool) Charge(n int64) error {
 	if exceeds() {
 		return p.exceeded(int(n))
 	}
-	p.carved, p.inUse = p.carved+n, p.inUse+n
+	p.carved += n
+	p.inUse += n
 	return nil
 }
 
 // bestFit takes size bytes from the run that fits best, in one list of each region.
 func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off int) {
-	at, least := 0, math.MaxInt
+	at := 0
+	least := math.MaxInt
 	for _, r := range p.regions {
+		// An exact fit ends the search.
 		for i, all := 0, *list(r); i < len(all) && least > size; i++ {
 			if n := all[i].n; n >= size && n < least {
 				best, at, least = r, i, n
@@ -146,7 +152,8 @@ func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off in
 	all := list(best)
 	f := &(*all)[at]
 	off = f.off
-	f.off, f.n = f.off+size, f.n-size
+	f.off += size
+	f.n -= size
 	if f.n == 0 {
 		*all = slices.Delete(*all, at, at+1)
 	}
@@ -157,26 +164,30 @@ func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off in
 // it first returns free memory if there is much of it or if the budget requires that.
 func (p *Pool) carve(size int) (r *region, off int, fresh bool, err error) {
 	exceeds := func() bool { return p.budget > 0 && p.carved+int64(size) > p.budget }
-	if canReturn && (exceeds() || p.carved-p.inUse > max(p.carved/freeShare, minReturned)) {
+	hasManyGaps := p.carved-p.inUse > max(p.carved/freeShare, minReturned)
+	if canReturn && (exceeds() || hasManyGaps) {
 		p.returnFree(size)
 	}
 	if exceeds() {
 		return nil, 0, false, p.exceeded(size)
 	}
+	// A returned run is not fresh, because discard leaves the bytes of its partial pages.
 	if r, off = p.bestFit(size, func(r *region) *runs { return &r.returned }); r == nil {
 		if i := slices.IndexFunc(p.regions, func(r *region) bool { return r.size-r.bump >= size }); i >= 0 {
 			r = p.regions[i]
 		} else if r, err = p.grow(size); err != nil {
 			return nil, 0, false, err
 		}
-		off, fresh = r.bump, true
+		off = r.bump
+		fresh = true
 		r.bump += size
 	}
 	p.carved += int64(size)
 	return r, off, fresh, nil
 }
 
-// returnFree returns free runs to the system until they add up to size bytes.
+// returnFree returns free runs to the system until they add up to size bytes. It leaves the runs that are smaller
+// than a chunk to takeRemainder.
 func (p *Pool) returnFree(size int) {
 	for _, r := range p.regions {
 		r.free = slices.DeleteFunc(r.free, func(f run) bool {
@@ -185,7 +196,8 @@ func (p *Pool) returnFree(size int) {
 			}
 			r.mem.discard(f)
 			r.returned.insert(f)
-			size, p.carved = size-f.n, p.carved-int64(f.n)
+			size -= f.n
+			p.carved -= int64(f.n)
 			return true
 		})
 	}
@@ -276,6 +288,7 @@ func (p *Pool) Close() error {
 	for _, r := range p.regions {
 		errs = append(errs, r.mem.unmap())
 	}
-	p.regions, p.inUse = nil, 0
+	p.regions = nil
+	p.inUse = 0
 	return errors.Join(errs...)
 }

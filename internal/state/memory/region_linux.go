@@ -16,6 +16,7 @@ type mapping struct {
 
 // mapRegion maps size bytes, a multiple of minRegion, aligned to minRegion.
 func mapRegion(size int) (mapping, unsafe.Pointer, error) {
+	// The system aligns a mapping only to a page, so this one is larger, and loses the excess at both ends.
 	raw, err := unix.MmapPtr(-1, 0, nil, uintptr(size)+minRegion,
 		unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {
@@ -46,7 +47,8 @@ const canReturn = true
 // discard returns the whole pages of a run to the system. It ends the advice to use huge pages, which
 // would fill the gap again. Both calls are advice, so their errors are ignored.
 func (m mapping) discard(f run) {
-	all, page := unsafe.Slice((*byte)(m.base), m.size), unix.Getpagesize()
+	all := unsafe.Slice((*byte)(m.base), m.size)
+	page := unix.Getpagesize()
 	_ = unix.Madvise(all, unix.MADV_NOHUGEPAGE)
 	_ = unix.Madvise(all[(f.off+page-1)/page*page:(f.off+f.n)/page*page], unix.MADV_DONTNEED)
 }

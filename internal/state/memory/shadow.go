@@ -132,7 +132,8 @@ func (v View) checkRead(h Handle, from, to int) {
 	image, pending := s.images[v.seq]
 	s.mu.RUnlock()
 	if v.Frozen() {
-		ok = ok && b.epoch <= v.seq && (b.freed == 0 || b.freed > v.seq)
+		freedBefore := b.freed != 0 && b.freed <= v.seq
+		ok = ok && b.epoch <= v.seq && !freedBefore
 	} else {
 		ok = ok && b.freed == 0
 	}
@@ -152,7 +153,8 @@ func (v View) checkRead(h Handle, from, to int) {
 func (r *region) checkInUse(f run) {
 	ok := f.off%align == 0 && f.n%align == 0 && f.off+f.n <= r.bump
 	for _, free := range r.free {
-		ok = ok && (f.off+f.n <= free.off || free.off+free.n <= f.off)
+		overlaps := f.off < free.off+free.n && free.off < f.off+f.n
+		ok = ok && !overlaps
 	}
 	if !ok {
 		panic(violation("Free of a run of %d bytes, which is not allocated", f.n))

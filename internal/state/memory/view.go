@@ -47,6 +47,7 @@ func (a *Arena) Thaw(v View) {
 	if n := len(a.pending); n > 0 {
 		a.newest = a.pending[n-1]
 	}
+	// Any deferred block may have waited for this snapshot alone. Later calls of reclaim find out.
 	a.scan = len(a.deferred)
 }
 
@@ -74,6 +75,7 @@ func (a *Arena) reclaim() {
 			continue
 		}
 		a.push(d.h)
+		// The last element needs no check: it has had one, or was deferred after the last Thaw.
 		last := len(a.deferred) - 1
 		a.deferred[a.scan] = a.deferred[last]
 		a.deferred = a.deferred[:last]
