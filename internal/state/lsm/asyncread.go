@@ -46,7 +46,9 @@ func (f *asyncReadFile) ReadAt(p []byte, off int64) (int, error) {
 		return f.File.ReadAt(p, off)
 	}
 	read := readOrRequest(f.fd, p, off)
-	if !read || off%yieldBytes < int64(len(p)) {
+	// This holds for about one read in each yieldBytes of a sequential reader, such as a compaction.
+	hasHadItsTurn := off%yieldBytes < int64(len(p))
+	if !read || hasHadItsTurn {
 		runtime.Gosched()
 	}
 	if read {

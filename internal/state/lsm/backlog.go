@@ -23,6 +23,7 @@ func (t *Tier) compactBacklog(ctx context.Context) error {
 		"state", t.name, "overlapping_files", m.Levels[0].Sublevels)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+	// Below half of the threshold, Pebble no longer compacts level 0.
 	for int(m.Levels[0].Sublevels) >= t.disk.l0Threshold()/2 {
 		waited := false
 		select {
@@ -36,7 +37,8 @@ func (t *Tier) compactBacklog(ctx context.Context) error {
 		}
 		before := m.Compact
 		m = t.db.Metrics()
-		if m.Compact.Count != before.Count || m.Compact.InProgressBytes != before.InProgressBytes {
+		hasAdvanced := m.Compact.Count != before.Count || m.Compact.InProgressBytes != before.InProgressBytes
+		if hasAdvanced {
 			progress.Progress(ctx)
 		} else if waited && m.Compact.NumInProgress == 0 { // Pebble finds nothing more to do.
 			break

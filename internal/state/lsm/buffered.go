@@ -65,7 +65,7 @@ func (f *bufferedFile) SyncData() error { return errors.Join(f.flush(), f.File.S
 
 func (f *bufferedFile) Close() error {
 	err := errors.Join(f.flush(), f.File.Close())
-	if f.buffer != nil {
+	if f.buffer != nil { // A second Close must not put the buffer into the pool again.
 		writeBuffers.Put((*[writeBuffer]byte)(f.buffer[:writeBuffer]))
 		f.buffer = nil
 	}

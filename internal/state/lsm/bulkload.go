@@ -27,7 +27,7 @@ type bulkLoad struct {
 // Load implements heap.Tier. It starts a flush of the memtable, which the ingestion would otherwise
 // have to run first.
 func (t *Tier) Load() (heap.Changes, error) {
-	err := t.flush()
+	err := t.flush() // It also opens the tier, which decides whether the database is parked.
 	if t.parked != nil {
 		return &sharedLoad{tier: t, commit: t.commitParked}, err
 	}

@@ -118,6 +118,7 @@ func (t *Tier) Size(prefix []byte) (int64, error) {
 	}
 	end := ordered.PrefixEnd(prefix)
 	if len(prefix) == 0 {
+		// The rows of spilled collections, which follow those of the entries, do not count.
 		end = spill.GroupKey(0)
 	}
 	n, err := t.db.EstimateDiskUsage(t.space.bounds(prefix, end))

@@ -53,7 +53,8 @@ func (c *checkedFS) remember(name string, r *fileRecord) {
 func (c *checkedFS) forget(name string) map[string]*fileRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	siblings, base := c.dirs[c.PathDir(name)], c.PathBase(name)
+	siblings := c.dirs[c.PathDir(name)]
+	base := c.PathBase(name)
 	if r := siblings[base]; r != nil {
 		delete(siblings, base)
 		return map[string]*fileRecord{".": r}

@@ -59,9 +59,11 @@ func (d *Disk) countDatabases(n int) {
 	all.open += n
 	cost, _ := d.o.perDatabase()
 	d.budget.Withhold(int64(n) * cost)
+	// Pebble cannot resize a reservation, so a new one replaces it.
 	all.release()
 	all.release = d.cache.Reserve(d.o.spareMemTables(all.open))
-	if d.o.parks() && all.open > d.o.coveredStores() && d.o.Memory != memory.NoBudget && !all.warned {
+	exceedsMemory := d.o.parks() && all.open > d.o.coveredStores()
+	if exceedsMemory && d.o.Memory != memory.NoBudget && !all.warned {
 		all.warned = true
 		d.o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks with large state, so the process may need more than twice that amount; raise it or lower the parallelism",
 			"subtasks", all.open, "bytes", d.o.Memory, "needed_so_far", int64(all.open-freeStores)*storeMemory)

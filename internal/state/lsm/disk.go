@@ -108,20 +108,27 @@ func Open(o Options) (*Disk, error) {
 		if err != nil {
 			return nil, rootError(err)
 		}
-		d.dir, d.remove = folder.Dir(), folder.Remove
+		d.dir = folder.Dir()
+		d.remove = folder.Remove
 	}
 	if want := int64(o.Stores-freeStores) * minStoreMemory; o.Memory != memory.NoBudget && o.Memory < want {
 		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the job slows down, and the process may need more than twice that amount; raise it or lower the parallelism",
 			"subtasks", o.Stores, "bytes", o.Memory, "needed", want)
 	}
-	pebbles, more := o.Memory/pebbleShare, o.Memory/moreCacheShare
+	pebbles := o.Memory / pebbleShare
+	more := o.Memory / moreCacheShare
 	// Pebble takes memtables out of the cache. These are the bytes that the spare room does not cover.
-	memTables, turns := 2*int64(o.Stores)*int64(d.memTable(o.Stores))-int64(o.spareMemTables(0)), o.coveredStores()
+	memTables := 2*int64(o.Stores)*int64(d.memTable(o.Stores)) - int64(o.spareMemTables(0))
+	turns := o.coveredStores()
 	if o.parks() {
-		memTables, turns = 2*int64(d.sharedMemTable()), max(cap(d.streams), 2)
+		memTables = 2 * int64(d.sharedMemTable())
+		turns = max(cap(d.streams), 2)
 		more /= 2 // The other half covers the batches between the many subtasks.
 	}
-	d.turns, d.restores = make(chan struct{}, turns), make(chan struct{}, o.coveredStores())
+	d.turns = make(chan struct{}, turns)
+	d.restores = make(chan struct{}, o.coveredStores())
+	// A cache cannot grow, so it has its final size at once. Reservations keep blocks out of the parts whose memory
+	// the cached entries still have, until countDatabases or growCache moves that memory.
 	d.cache = pebble.NewCache(max(pebbles/pebbleCost, memTables+minBlockCache) + more/pebbleCost + int64(o.spareMemTables(0)))
 	d.databases.release = d.cache.Reserve(o.spareMemTables(0))
 	release := d.cache.Reserve(int(more / pebbleCost))
@@ -179,7 +186,11 @@ func (d *Disk) newDir(name string) string {
 func sanitize(name string) string {
 	b := []byte(name)
 	for i, c := range b {
-		if c != '-' && c != '_' && (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
+		isDigit := '0' <= c && c <= '9'
+		isLower := 'a' <= c && c <= 'z'
+		isUpper := 'A' <= c && c <= 'Z'
+		isSafe := isDigit || isLower || isUpper || c == '-' || c == '_'
+		if !isSafe {
 			b[i] = '_'
 		}
 	}

@@ -50,7 +50,8 @@ func (d *Downloads) Open() error {
 	if err != nil {
 		return err
 	}
-	d.folder, d.paths = folder, map[snapshot.File]string{}
+	d.folder = folder
+	d.paths = map[snapshot.File]string{}
 	return nil
 }
 

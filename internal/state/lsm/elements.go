@@ -50,7 +50,7 @@ func (e *elements) Get(key []byte) ([]byte, error) {
 		return nil, t.health.err()
 	}
 	if e.lookup == nil {
-		t.disk.growCache()
+		t.disk.growCache() // See moreCacheShare.
 	}
 	if err := e.open(&e.lookup, &pebble.IterOptions{}); err != nil {
 		return nil, err

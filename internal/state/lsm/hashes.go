@@ -34,21 +34,26 @@ func (t *Tier) scanDense(prefixes [][]byte, found func(i int, key, row []byte) e
 	}
 	last := prefixes[len(prefixes)-1]
 	// The size includes deleted and replaced rows, which the scan passes without seeing them.
-	if size, err := t.db.EstimateDiskUsage(t.space.bounds(prefixes[0], last)); err != nil || size > uint64(len(prefixes))*seekBytes {
+	size, err := t.db.EstimateDiskUsage(t.space.bounds(prefixes[0], last))
+	seeksAreCheaper := size > uint64(len(prefixes))*seekBytes
+	if err != nil || seeksAreCheaper {
 		return 0, err
 	}
+	// The estimate omits the memtable, so the scan also counts. Each prefix that it passes saves a seek and earns
+	// credit, and each row that nobody wants spends some.
 	credit := minScanned * seekRows
 	err = t.space.walk(t.db, prefixes[0], ordered.PrefixEnd(last), func(key, row []byte) (bool, error) {
 		for bytes.Compare(key, prefixes[done]) >= 0 {
 			if bytes.HasPrefix(key, prefixes[done]) {
 				return true, found(done, key, row)
 			}
-			done, credit = done+1, credit+seekRows
+			done++
+			credit += seekRows
 		}
 		credit--
 		return credit > 0, nil
 	})
-	if credit > 0 {
+	if credit > 0 { // The scan has reached its end, so the remaining prefixes have no further rows.
 		done = len(prefixes)
 	}
 	return done, err

@@ -85,10 +85,11 @@ func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 		DataCorruption: func(i pebble.DataCorruptionInfo) { h.fail(corruptFile(i)) },
 		BackgroundError: func(err error) {
 			switch {
-			case errors.Is(err, errClosing):
+			case errors.Is(err, errClosing): // closingFS has ended a compaction on purpose.
 			case errors.Is(withRemedy(err), errUnsafeDir): // No retry brings back a file.
 				h.fail(fmt.Errorf("background work of the database: %w", err))
 			case h.err() == nil: // After a fatal error, Pebble retries in a tight loop.
+				// Pebble retries the compaction, so the job survives a disk that is full for a moment.
 				log.Error("background write of local state failed", "error", err)
 			}
 		},
@@ -120,6 +121,7 @@ func (w manifestWatchFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File,
 	}
 	if err != nil {
 		w.health.fail(err)
+		// Pebble gets a file in memory instead of the error. The database has failed, so nothing will need the file.
 		return vfs.NewMem().Create(base, c)
 	}
 	return manifestFile{f, w.health}, nil

@@ -55,7 +55,8 @@ func (j *journal) write(rest []byte) error {
 		return err
 	}
 	_, err = f.WriteAt(rest, j.written)
-	j.written, j.tail = j.size, j.tail[:0]
+	j.written = j.size
+	j.tail = j.tail[:0]
 	return errors.Join(err, f.Close())
 }
 
@@ -128,6 +129,7 @@ func copyBatch(to *pebble.Batch, batch []byte, skip int) error {
 		case pebble.InternalKeyKindDelete, pebble.InternalKeyKindDeleteSized:
 			err = to.Delete(key[skip:], nil)
 		case pebble.InternalKeyKindRangeDelete:
+			// The value is the end of the range, and so a key too.
 			err = to.DeleteRange(key[skip:], value[skip:], nil)
 		default:
 			err = fmt.Errorf("unexpected write of kind %v in a journal", kind)
@@ -141,7 +143,9 @@ func copyBatch(to *pebble.Batch, batch []byte, skip int) error {
 // reset empties the journal and removes its file.
 func (j *journal) reset() error {
 	exists := j.written > 0
-	j.size, j.written, j.tail = 0, 0, nil
+	j.size = 0
+	j.written = 0
+	j.tail = nil
 	if !exists {
 		return nil
 	}

@@ -49,6 +49,7 @@ type keyFilter struct {
 
 // add must be called for each key that is written.
 func (f *keyFilter) add(key []byte) {
+	// A key that changes no bit is probably not new. Without bits, each write counts as a new key.
 	if f.bits == nil || f.bits.Add(maphash.Bytes(f.seed, key)) {
 		f.added.Add(1)
 	}
@@ -56,7 +57,11 @@ func (f *keyFilter) add(key []byte) {
 
 // excludes reports whether a key is known to have no row.
 func (f *keyFilter) excludes(key []byte) bool {
-	return f.bits != nil && !f.bits.MayHave(maphash.Bytes(f.seed, key)) && (!f.scanning || bytes.Compare(key, f.next) < 0)
+	if f.bits == nil || f.bits.MayHave(maphash.Bytes(f.seed, key)) {
+		return false
+	}
+	// The bits lack the keys that the scan has not reached yet.
+	return !f.scanning || bytes.Compare(key, f.next) < 0
 }
 
 // maintainFilter begins or continues the scan, as far as the misses have paid for it. cached is the size of the store.
@@ -68,15 +73,20 @@ func (t *Tier) maintainFilter(cached int64) error {
 	if !f.scanning {
 		added := f.added.Load()
 		size := t.filterSize(f.keys + added + cached/cachedKeyBytes)
-		isBetter := added >= f.keys/2 || size > 2*f.bits.Bytes()
-		if !isBetter || f.misses*missRows < f.cost+added {
+		hasFilledUp := added >= f.keys/2
+		canDouble := size > 2*f.bits.Bytes()
+		isBetter := hasFilledUp || canDouble
+		// The new scan will cost as much as the last one, and a row for each key that was added since.
+		isPaidFor := f.misses*missRows >= f.cost+added
+		if !isBetter || !isPaidFor {
 			return nil
 		}
 		if err := t.elements.Commit(); err != nil { // The scan would not see these rows.
 			return err
 		}
 		t.replaceFilter(size)
-		f.scanning, f.next = true, nil
+		f.scanning = true
+		f.next = nil
 		f.keys, f.cost = 0, 0
 		f.added.Store(0)
 	}
@@ -103,7 +113,8 @@ func (t *Tier) replaceFilter(size int64) {
 	change := -f.bits.Bytes()
 	f.bits = nil
 	if size > 0 {
-		f.bits, f.seed = bloom.New(8*size), maphash.MakeSeed()
+		f.bits = bloom.New(8 * size)
+		f.seed = maphash.MakeSeed()
 	}
 	change += f.bits.Bytes()
 	t.disk.filterBytes.Add(change)
@@ -112,10 +123,12 @@ func (t *Tier) replaceFilter(size int64) {
 
 // scanKeys continues the scan until its cost reaches limit. Without bits it only counts the keys.
 func (t *Tier) scanKeys(limit int64) error {
-	f, ended := &t.filter, true
+	f := &t.filter
+	ended := true
 	err := t.space.walk(t.db, f.next, nil, func(key, row []byte) (more bool, _ error) {
 		if f.cost >= limit {
-			f.next, ended = bytes.Clone(key), false
+			f.next = bytes.Clone(key)
+			ended = false
 			return false, nil
 		}
 		if f.bits != nil {
@@ -125,6 +138,7 @@ func (t *Tier) scanKeys(limit int64) error {
 		f.cost += 1 + int64(len(row)/rowUnit)
 		return true, nil
 	})
+	// After an error the filter lacks keys, so it must not count as complete.
 	f.scanning = !ended || err != nil
 	return withRemedy(err)
 }

@@ -63,6 +63,7 @@ func (t *Tier) usable() error {
 	if err := cmp.Or(t.open(), t.health.err()); err != nil || t.parked == nil {
 		return err
 	}
+	// The rows of a parked tier are read from the shared database, which has a health of its own.
 	return t.parked.shared.tier.health.err()
 }
 
@@ -72,7 +73,9 @@ func (t *Tier) openDatabase(r role) error {
 	if err != nil {
 		return fmt.Errorf("open local state %s: %w", t.dir, withOpenRemedy(err))
 	}
-	t.db, t.options, t.role = db, options, r
+	t.db = db
+	t.options = options
+	t.role = r
 	if r == forStore {
 		t.disk.countDatabases(1)
 	}

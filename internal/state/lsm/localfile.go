@@ -59,7 +59,7 @@ func (f *localFile) Seal() error {
 	case f.disk.kept <- struct{}{}:
 		f.kept = true
 		f.file, err = f.disk.fs.Open(f.path)
-	default:
+	default: // Enough files stay open, so ReadAt opens this one each time.
 	}
 	return onDisk(err)
 }

@@ -18,7 +18,8 @@ type features struct{ overlaid, patched, spilled, listsHeads bool }
 // newestFormat is the number in the name of the newest format.
 const newestFormat = 8
 
-// format returns the name of the oldest format with the features.
+// format returns the name of the oldest format with the features. The formats come in pairs, without and with an
+// overlay, and each pair allows all that the earlier pairs allow (docs/internals/format/native.md).
 func (f features) format() string {
 	n := 1
 	switch {
@@ -65,7 +66,7 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	o := &pebble.Options{
 		FS: manifestWatchFS{closingFS{d.fs, &h.closing}, dir, h}, Cache: d.cache, FileCache: d.files,
 		DisableWAL: true, FormatMajorVersion: formatVersion, Merger: newMerger(),
-		// Tier.awaitRoom stalls writes instead of Pebble.
+		// Tier.awaitRoom stalls writes instead of Pebble, whose stall would never end if a flush failed.
 		MemTableSize: d.memTable(d.o.Stores), MemTableStopWritesThreshold: 1 << 20,
 		L0CompactionThreshold: d.l0Threshold(), L0StopWritesThreshold: 1000,
 		MaxManifestFileSize:        manifestBytes,
@@ -77,11 +78,15 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	switch r {
 	case forStore:
 	case forAll:
-		o.MemTableSize, o.L0CompactionThreshold = d.sharedMemTable(), 2*(sharedSublevels-1)
+		o.MemTableSize = d.sharedMemTable()
+		// Compactions begin before awaitCompactions makes the writers wait. l0Threshold explains the factor 2.
+		o.L0CompactionThreshold = 2 * (sharedSublevels - 1)
 		o.LBaseMaxBytes = sharedSublevels * int64(o.MemTableSize) // Each compaction of level 0 rewrites that level.
 	case forUpdate:
-		o.MemTableSize, o.L0CompactionThreshold = updateMemTable, 2*parkedTables
-		o.L0CompactionFileThreshold, o.LBaseMaxBytes = parkedTables, parkedBaseLevel
+		o.MemTableSize = updateMemTable
+		o.L0CompactionThreshold = 2 * parkedTables
+		o.L0CompactionFileThreshold = parkedTables
+		o.LBaseMaxBytes = parkedBaseLevel
 		o.L0StopWritesThreshold = math.MaxInt32
 	}
 	o.TargetFileSizes[0] = 16 << 20

@@ -64,7 +64,8 @@ func (s *orderedStore) added(err error, valueBytes int) error {
 
 func (s *orderedStore) commit() error {
 	changes := s.changes
-	s.changes, s.size = nil, 0
+	s.changes = nil
+	s.size = 0
 	if changes == nil {
 		return nil
 	}
@@ -127,12 +128,13 @@ type orderedCursor struct {
 }
 
 func (c *orderedCursor) Next() (key, value []byte, ok bool) {
-	ok, c.move = c.move(), c.step
+	ok = c.move()
+	c.move = c.step
 	if !ok {
 		return nil, nil, false
 	}
 	value, c.err = c.it.ValueAndErr()
-	return c.it.Key()[1:], value, c.err == nil
+	return c.it.Key()[1:], value, c.err == nil // The key loses its orderedTag.
 }
 
 func (c *orderedCursor) Close() error { return onDisk(cmp.Or(c.err, c.it.Close())) }

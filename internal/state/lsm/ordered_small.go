@@ -90,7 +90,9 @@ func (s *growingStore) Delete(key []byte) error {
 		return err
 	}
 	s.deleted++
-	if s.entries == 0 || 2*s.deleted < s.entries {
+	// A measurement reads all entries, so it waits until it can return about half of what is withheld.
+	withholdsNothing := s.entries == 0
+	if withholdsNothing || 2*s.deleted < s.entries {
 		return nil
 	}
 	return s.measure()
@@ -119,7 +121,8 @@ func (s *growingStore) move() error {
 	}
 	small := s.small
 	defer small.Close()
-	s.Store, s.small = &orderedStore{tier: t}, nil
+	s.Store = &orderedStore{tier: t}
+	s.small = nil
 	return small.each(s.Store.Put)
 }
 

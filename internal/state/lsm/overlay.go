@@ -45,7 +45,9 @@ type overlayWriter struct {
 
 // Put implements heap.Rows.
 func (o *overlayWriter) Put(key, row []byte) error {
-	if g := int(binary.BigEndian.Uint16(key)); g != o.group || o.w == nil || len(o.rows) >= overlaySection {
+	g := int(binary.BigEndian.Uint16(key))
+	fitsSection := o.w != nil && g == o.group && len(o.rows) < overlaySection
+	if !fitsSection {
 		if err := o.beginSection(g); err != nil {
 			return withRemedy(err)
 		}
@@ -79,7 +81,8 @@ func (o *overlayWriter) beginSection(group int) (err error) {
 
 func (o *overlayWriter) endSection() error {
 	err := o.w.Section("", codec.Format{}, snapshot.State{Kind: rowsKind}, o.count, o.rows)
-	o.rows, o.count = o.rows[:0], 0
+	o.rows = o.rows[:0]
+	o.count = 0
 	return err
 }
 
@@ -181,6 +184,7 @@ func (m *merger) add(key, row []byte) error {
 		if order == 0 && heap.IsPatch(m.over[0].row) {
 			m.over[0].row = slices.Concat(row, m.over[0].row)
 		}
+		// With equal keys, the overlay's row has taken the place of the database's row.
 		if err := m.next(); err != nil || order == 0 {
 			return err
 		}
@@ -199,10 +203,10 @@ func (m *merger) end() (err error) {
 func (m *merger) next() error {
 	r := m.over[0]
 	m.over = m.over[1:]
-	if len(r.row) == 0 {
+	if len(r.row) == 0 { // It is a tombstone.
 		return nil
 	}
-	if heap.IsPatch(r.row) {
+	if heap.IsPatch(r.row) { // add has turned each patch that has a row into a whole row.
 		return fmt.Errorf("%w: the overlay has a patch for a key without a row", snapshot.ErrMalformed)
 	}
 	return m.to(r.key, r.row)

@@ -61,6 +61,7 @@ func (t *Tier) failOn(err error) error {
 // maintainParked bounds the journal, and permanently opens a database that has become large.
 func (t *Tier) maintainParked(cached int64) error {
 	limit := t.disk.maxParked
+	// A tier that is not open yet then opens its own database at once.
 	if cached > limit && !t.large.Load() {
 		t.large.Store(true)
 	}
@@ -68,10 +69,12 @@ func (t *Tier) maintainParked(cached int64) error {
 	if p == nil || max(cached, p.size, p.journal.size) <= limit {
 		return nil
 	}
+	// These writes must be in the journal before it is applied.
 	if err := t.elements.Commit(); err != nil {
 		return err
 	}
 	defer t.disk.Turn()()
+	// If only the journal was too large, the database stays parked.
 	if err := t.update(); err != nil || max(cached, p.size) <= limit {
 		return err
 	}
@@ -91,8 +94,13 @@ func (t *Tier) openManifest() error {
 // update brings the parked database up to date.
 func (t *Tier) update() error {
 	p := t.parked
-	if err := t.usable(); err != nil || p.journal.size == 0 && len(p.files) > 0 {
+	if err := t.usable(); err != nil {
 		return err
+	}
+	// A snapshot needs a manifest, so the first update creates the database even if there is nothing to apply.
+	exists := len(p.files) > 0
+	if exists && p.journal.size == 0 {
+		return nil
 	}
 	own, err := t.disk.openTier(t.name, t.dir, forUpdate)
 	if err != nil {
@@ -107,7 +115,8 @@ func (t *Tier) update() error {
 
 // park closes a database, and leaves only the files of its current state in its directory.
 func (p *parked) park(own *Tier) error {
-	fs, next := own.disk.fs, own.dir+"-next"
+	fs := own.disk.fs
+	next := own.dir + "-next"
 	err := own.flushAndWait()
 	if err == nil {
 		err = own.finishCompactions()
@@ -173,6 +182,7 @@ func (d *Disk) parkRestored(own *Tier) (*Tier, error) {
 	t.spilled.Store(own.spilled.Load())
 	err := t.open()
 	if err == nil {
+		// The parked database already has these rows, so they bypass the journal.
 		l := &sharedLoad{tier: t, commit: t.parked.shared.commit}
 		err = errors.Join(own.Scan(nil, l.Put), l.Commit())
 	}

@@ -50,7 +50,8 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 		return nil, context.Cause(ctx)
 	}
 	defer func() { <-d.restores }()
-	if !d.o.parks() || storedBytes(groups, stored) > d.maxParked {
+	staysOpen := !d.o.parks() || storedBytes(groups, stored) > d.maxParked
+	if staysOpen {
 		return d.reopen(ctx, name, groups, stored, forStore)
 	}
 	own, err := d.reopen(ctx, name, groups, stored, forUpdate)
@@ -109,7 +110,7 @@ func (d *Disk) reopen(ctx context.Context, name string, groups keygroup.Range, s
 	}
 	if err := t.compactBacklog(ctx); err != nil {
 		t.Close()
-		if ctx.Err() != nil {
+		if ctx.Err() != nil { // A canceled wait is no fault of the disk.
 			return nil, err
 		}
 		return nil, base.explainCopy(ctx, err)
@@ -145,6 +146,8 @@ func (s *Stored) explainCopy(ctx context.Context, local error) error {
 // always changes the database: until the first change Pebble has no manifest open, and
 // DB.Checkpoint would write an empty manifest.
 func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
+	// All rows of entries precede all rows of spilled collections, and both are in the order of key groups. So one
+	// range covers the entries above groups and the collections below them.
 	outside := []pebble.KeyRange{{Start: groupKey(groups.Last + 1), End: spill.GroupKey(groups.First)}}
 	if there.First < groups.First {
 		outside = append(outside, pebble.KeyRange{Start: groupKey(0), End: groupKey(groups.First)})
@@ -195,7 +198,8 @@ func (t *Tier) loadFrom(ctx context.Context, groups keygroup.Range, s *Stored) e
 		return err
 	}
 	n := min(runtime.GOMAXPROCS(0), cap(t.disk.streams), groups.Len())
-	parts, errs := make([]bulkLoad, n), make([]error, n)
+	parts := make([]bulkLoad, n)
+	errs := make([]error, n)
 	var wg sync.WaitGroup
 	for i := range parts {
 		parts[i].tier = t

@@ -61,7 +61,8 @@ func (t *Tier) joinShared() error {
 	d := t.disk
 	d.sharing.Lock()
 	defer d.sharing.Unlock()
-	if d.shared == nil || d.shared.users == 0 || d.shared.tier.health.err() != nil {
+	isOpen := d.shared != nil && d.shared.users > 0 // Its last user closes it.
+	if !isOpen || d.shared.tier.health.err() != nil {
 		tier, err := d.openTier("shared", d.newDir("shared"), forAll)
 		if err != nil {
 			return err
@@ -72,7 +73,8 @@ func (t *Tier) joinShared() error {
 	s.users++
 	s.spaces++
 	d.budget.Withhold(parkedCost)
-	t.db, t.space = s.tier.db, binary.BigEndian.AppendUint32(nil, s.spaces)
+	t.db = s.tier.db
+	t.space = binary.BigEndian.AppendUint32(nil, s.spaces)
 	t.parked = &parked{shared: s, journal: journal{fs: d.fs, path: t.dir + "-journal"}}
 	return nil
 }
@@ -101,7 +103,9 @@ func (t *Tier) leaveShared() error {
 	t.disk.budget.Withhold(-parkedCost)
 	first, end := t.space.bounds(nil, nil)
 	err := errors.Join(t.db.DeleteRange(first, end, pebble.NoSync), p.journal.reset())
-	t.db, t.space, t.parked = nil, nil, nil
+	t.db = nil
+	t.space = nil
+	t.parked = nil
 	return err
 }
 

@@ -60,7 +60,8 @@ func (l *sharedLoad) ensureBatch() error {
 // Commit implements heap.Changes.
 func (l *sharedLoad) Commit() error {
 	b := l.batch
-	l.batch, l.partial = nil, false
+	l.batch = nil
+	l.partial = false
 	if b == nil {
 		return nil
 	}

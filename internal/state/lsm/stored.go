@@ -62,7 +62,10 @@ func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[st
 		if manifest {
 			manifests++
 		}
-		if !ok || !manifest && !isTable(f.Local) || path.Base(f.Local) != f.Local {
+		isKnownKind := manifest || isTable(f.Local)
+		// copyTo joins the name to a local directory, which a name with a path could leave.
+		isBaseName := path.Base(f.Local) == f.Local
+		if !ok || !isKnownKind || !isBaseName {
 			return nil, fmt.Errorf("%w: database file %q, stored as %q, is not listed in the snapshot or has an invalid name", snapshot.ErrMalformed, f.Local, f.File)
 		}
 		s.Files = append(s.Files, StoredFile{f.Local, file})

@@ -149,7 +149,9 @@ func (c writeBatch) Commit() error {
 // checkSize warns once about a row that threatens the memory budget, because Pebble holds many copies of it.
 func (t *Tier) checkSize(row []byte) {
 	const share, least = 100, 1 << 20
-	if o := &t.disk.o; int64(len(row)) > max(o.Memory/share, least) && !t.warned && o.Memory != memory.NoBudget {
+	o := &t.disk.o
+	isTooLarge := int64(len(row)) > max(o.Memory/share, least)
+	if isTooLarge && !t.warned && o.Memory != memory.NoBudget {
 		t.warned = true
 		o.Logger.Warn("a value exceeds 1 % of state.backend.lsm.memory, so the process may need more than twice that amount; raise it, or divide the value into a list or a map",
 			"state", t.disk.fs.PathBase(t.dir), "bytes", len(row))
@@ -164,6 +166,7 @@ const maxMemTables, sharedMemTables = 4, 2
 func (t *Tier) awaitRoom(n int) error {
 	size := int(t.options.MemTableSize)
 	t.added += n
+	// Only a further memtable can exceed the limit, so two checks for each memtable are enough.
 	if t.added < size/2 {
 		return t.health.err()
 	}

@@ -48,7 +48,8 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 		return nil, err
 	}
 	o := &pebble.Options{FS: fs, ReadOnly: true, DisableWAL: true, FormatMajorVersion: formatVersion, Logger: logger{slog.New(slog.DiscardHandler)}}
-	o.DisableTableStats, o.Merger = true, newMerger()
+	o.DisableTableStats = true
+	o.Merger = newMerger()
 	// The default listener exits the process; here the read's error is enough.
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
 	o.FileCache = pebble.NewFileCache(1, viewFiles)
@@ -252,10 +253,13 @@ func (f *viewFile) ReadAt(p []byte, off int64) (n int, err error) {
 
 // load reads the chunk that contains an offset.
 func (f *viewFile) load(at int64) (err error) {
-	size, s := f.table.Size, f.fs.stored
+	size := f.table.Size
+	s := f.fs.stored
 	chunk := min(max(size/viewFiles, storage.ChunkBytes/8), storage.ChunkBytes) // Many small tables are read at once.
 	start := at / chunk * chunk
-	if n := min(chunk, size-start); start == f.start+int64(len(f.held)) {
+	n := min(chunk, size-start)
+	isInOrder := start == f.start+int64(len(f.held))
+	if isInOrder {
 		f.held, err = f.cursor.Read(start, n, min(size, start+n+viewAhead*chunk))
 	} else { // A jump to the index must not discard what was read ahead.
 		f.held, err = s.Blobs.GetRange(f.fs.ctx, s.name(f.table), start, n)
