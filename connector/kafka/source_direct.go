@@ -41,10 +41,16 @@ func (s *directSchedule) failed(now time.Time) {
 // had records or been quiet. Quiet partitions cost less traffic with direct fetches.
 func (f *poller) tryDirect(quiet bool) {
 	now := time.Now()
-	if f.direct == nil || len(f.splits) == 0 || len(f.undecoded) == 0 && !quiet || f.failed != nil || len(f.recheck)+len(f.suspect) > 0 || now.Before(f.schedule.notBefore) {
+	isPossible := f.direct != nil && len(f.splits) > 0
+	// A poll that has ended early without records does not show that fetching works.
+	pollSucceeded := len(f.undecoded) > 0 || quiet
+	hasFaults := f.failed != nil || len(f.recheck) > 0 || len(f.suspect) > 0
+	inClientPeriod := now.Before(f.schedule.notBefore)
+	if !isPossible || !pollSucceeded || hasFaults || inClientPeriod {
 		return
 	}
-	positions, numbers := make([]fetch.Position, 0, len(f.splits)), map[string][]int32{}
+	positions := make([]fetch.Position, 0, len(f.splits))
+	numbers := map[string][]int32{}
 	for p, r := range f.splits {
 		positions = append(positions, fetch.Position{Topic: r.Topic, TopicID: r.TopicID, Partition: r.Partition, Next: r.Next, Epoch: r.LeaderEpoch, Paused: f.paused[p]})
 		numbers[r.Topic] = append(numbers[r.Topic], r.Partition)
