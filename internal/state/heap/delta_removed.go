@@ -23,7 +23,7 @@ func parseRemoved(keys []Key, list []byte, keyBytes int) ([]Key, error) {
 		if err != nil {
 			return nil, err
 		}
-		keys = append(keys, Key{binary.LittleEndian.Uint32(list), key})
+		keys = append(keys, Key{Hash: binary.LittleEndian.Uint32(list), Encoded: key})
 		list = rest
 	}
 	return keys, nil

@@ -1,7 +1,6 @@
 package heap
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"unsafe"
@@ -11,19 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// Key is an encoded key with its hash.
-type Key struct {
-	Hash    uint32
-	Encoded []byte
-}
-
-// Compare orders keys as the sections of a snapshot do.
-func (k Key) Compare(other Key) int {
-	if k.Hash != other.Hash {
-		return cmp.Compare(k.Hash, other.Hash)
-	}
-	return bytes.Compare(k.Encoded, other.Encoded)
-}
+// Key is an encoded key with its hash, in the order of the sections of a snapshot.
+type Key = snapshot.Key
 
 // A FrozenByTime is the state, as of a barrier, that an operator keeps by time instead of by key. A snapshot
 // stores it as values of the store's fields, so the format does not depend on where state was kept. A restore puts
@@ -98,7 +86,7 @@ func (e *Entries) Pop() entry.Ptr {
 }
 
 func (f *Frozen) keyOf(e entry.Ptr) Key {
-	return Key{*entry.Hash(e), f.core.encodedKey(e, f.view)}
+	return Key{Hash: *entry.Hash(e), Encoded: f.core.encodedKey(e, f.view)}
 }
 
 // partByTime returns what the state by time adds to a field in the current key group.

@@ -42,7 +42,7 @@ func (c *core) offer(p entry.Ptr) error {
 	if !field.Has(p) {
 		return nil
 	}
-	key := Key{*entry.Hash(p), c.encodedKey(p, c.arena.View())}
+	key := Key{Hash: *entry.Hash(p), Encoded: c.encodedKey(p, c.arena.View())}
 	taken, err := c.cache.diverter.Take(key, p, (*timers)(field.At(p)).next)
 	if taken {
 		c.clearFields(p)

@@ -1,8 +1,6 @@
 package snapshot
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -242,10 +240,10 @@ func (s *mergedSection) drop(keys keyList) error {
 	kept, count := make([]byte, 0, len(s.data)), 0
 	c := newSectionCursor(*s)
 	for ; c.err == nil && !c.done; c.advance() {
-		for len(keys) > 0 && keys[0].compare(c.key) < 0 {
+		for len(keys) > 0 && keys[0].Compare(c.key) < 0 {
 			keys = keys[1:]
 		}
-		if len(keys) > 0 && keys[0].compare(c.key) == 0 {
+		if len(keys) > 0 && keys[0].Compare(c.key) == 0 {
 			continue
 		}
 		kept = append(kept, c.entry...)
@@ -255,21 +253,8 @@ func (s *mergedSection) drop(keys keyList) error {
 	return c.err
 }
 
-// hashedKey is an encoded key with its hash.
-type hashedKey struct {
-	hash uint32
-	key  []byte
-}
-
-func (k hashedKey) compare(o hashedKey) int {
-	if k.hash != o.hash {
-		return cmp.Compare(k.hash, o.hash)
-	}
-	return bytes.Compare(k.key, o.key)
-}
-
 // keyList is sorted by hash, then by encoded key, and has no duplicates.
-type keyList []hashedKey
+type keyList []Key
 
 // changedKeys decodes a section of kind ChangedKeys. On success the list is not nil.
 func changedKeys(h SectionHeader, data []byte) (keyList, error) {
@@ -282,8 +267,8 @@ func changedKeys(h SectionHeader, data []byte) (keyList, error) {
 		if err != nil {
 			return nil, malformed("changed key %d of %d: %v", n+1, h.Count, err)
 		}
-		k := hashedKey{keygroup.HashEncoded(key), key}
-		if n > 0 && keys[n-1].compare(k) >= 0 {
+		k := Key{keygroup.HashEncoded(key), key}
+		if n > 0 && keys[n-1].Compare(k) >= 0 {
 			return nil, malformed("changed key %d of %d is out of order", n+1, h.Count)
 		}
 		keys, data = append(keys, k), rest
@@ -301,7 +286,7 @@ func (l keyList) with(o keyList) keyList {
 	}
 	out := make(keyList, 0, len(l)+len(o))
 	for len(l) > 0 && len(o) > 0 {
-		switch c := l[0].compare(o[0]); {
+		switch c := l[0].Compare(o[0]); {
 		case c < 0:
 			out, l = append(out, l[0]), l[1:]
 		case c > 0:

@@ -28,7 +28,7 @@ type entries map[string]uint64
 // inOrder returns keys in the order of state tables.
 func inOrder(keys ...string) []string {
 	slices.SortFunc(keys, func(a, b string) int {
-		return hashedKey{keygroup.HashEncoded([]byte(a)), []byte(a)}.compare(hashedKey{keygroup.HashEncoded([]byte(b)), []byte(b)})
+		return Key{keygroup.HashEncoded([]byte(a)), []byte(a)}.Compare(Key{keygroup.HashEncoded([]byte(b)), []byte(b)})
 	})
 	return keys
 }

@@ -21,7 +21,7 @@ type patchedState struct {
 
 // patchedMap is the map of one key.
 type patchedMap struct {
-	key hashedKey
+	key Key
 	// patches are ordered newest first. value is the result of applying them.
 	patches [][]byte
 	value   []byte
@@ -49,8 +49,8 @@ func (all *patchedStates) read(p *chainPart, newer keyList) error {
 }
 
 func (s *patchedState) read(p *chainPart, newer keyList) error {
-	err := s.each(p.sections, mapKind, func(key hashedKey, value []byte) error {
-		if m := s.open[string(key.key)]; m != nil {
+	err := s.each(p.sections, mapKind, func(key Key, value []byte) error {
+		if m := s.open[string(key.Encoded)]; m != nil {
 			return s.finish(m, value)
 		}
 		return nil
@@ -59,14 +59,14 @@ func (s *patchedState) read(p *chainPart, newer keyList) error {
 		return err
 	}
 	patched := map[*patchedMap]bool{}
-	err = s.each(p.patches, MapPatchKind, func(key hashedKey, patch []byte) error {
+	err = s.each(p.patches, MapPatchKind, func(key Key, patch []byte) error {
 		if !p.changed.contains(key) {
 			return malformed("a patch belongs to a key that is not listed as changed")
 		}
-		if !newer.contains(key) && s.open[string(key.key)] == nil {
-			s.open[string(key.key)] = &patchedMap{key: key}
+		if !newer.contains(key) && s.open[string(key.Encoded)] == nil {
+			s.open[string(key.Encoded)] = &patchedMap{key: key}
 		}
-		if m := s.open[string(key.key)]; m != nil {
+		if m := s.open[string(key.Encoded)]; m != nil {
 			m.patches, patched[m] = append(m.patches, patch), true
 		}
 		return nil
@@ -85,7 +85,7 @@ func (s *patchedState) read(p *chainPart, newer keyList) error {
 }
 
 // each calls fn with the entries of the state's sections, which must have the given kind.
-func (s *patchedState) each(sections []mergedSection, kind string, fn func(key hashedKey, value []byte) error) error {
+func (s *patchedState) each(sections []mergedSection, kind string, fn func(key Key, value []byte) error) error {
 	want := s.head.State
 	want.Kind = kind
 	for _, section := range sections {
@@ -110,7 +110,7 @@ func (s *patchedState) each(sections []mergedSection, kind string, fn func(key h
 
 // finish applies the patches of m to base. It drops a map that has no entries afterwards.
 func (s *patchedState) finish(m *patchedMap, base []byte) (err error) {
-	delete(s.open, string(m.key.key))
+	delete(s.open, string(m.key.Encoded))
 	patches := NewMapPatches(s.head.State.Key.Size, s.head.State.TTL)
 	for _, patch := range slices.Backward(m.patches) {
 		if err := patches.Add(patch); err != nil {
@@ -129,18 +129,18 @@ func (all patchedStates) sections() (sections []mergedSection) {
 		if len(s.done) == 0 {
 			continue
 		}
-		slices.SortFunc(s.done, func(a, b *patchedMap) int { return a.key.compare(b.key) })
+		slices.SortFunc(s.done, func(a, b *patchedMap) int { return a.key.Compare(b.key) })
 		section := mergedSection{head: s.head}
 		section.head.Count = len(s.done)
 		for _, m := range s.done {
-			section.data = AppendItem(AppendItem(section.data, s.head.KeyFormat.Size, m.key.key), 0, m.value)
+			section.data = AppendItem(AppendItem(section.data, s.head.KeyFormat.Size, m.key.Encoded), 0, m.value)
 		}
 		sections = append(sections, section)
 	}
 	return sections
 }
 
-func (l keyList) contains(k hashedKey) bool {
-	_, ok := slices.BinarySearchFunc(l, k, hashedKey.compare)
+func (l keyList) contains(k Key) bool {
+	_, ok := slices.BinarySearchFunc(l, k, Key.Compare)
 	return ok
 }

@@ -24,7 +24,7 @@ type groupMerger struct {
 	bytes int64
 
 	// key is the current key, and open holds its patched maps whose base has not been found yet.
-	key    hashedKey
+	key    Key
 	open   []*openMap
 	pieces PieceWriter
 }
@@ -107,7 +107,7 @@ func (m *groupMerger) run() error {
 	deltas := all[:len(all)-len(m.files[base].sections)]
 	for changed := leastOf(deltas); err == nil; {
 		switch next := leastOf(m.files[base].sections); {
-		case next != nil && (changed == nil || next.key.compare(changed.key) < 0):
+		case next != nil && (changed == nil || next.key.Compare(changed.key) < 0):
 			err = m.mergeKey(next.key, m.files[base:])
 		case changed != nil:
 			err = m.mergeKey(changed.key, m.files)
@@ -122,7 +122,7 @@ func (m *groupMerger) run() error {
 // leastOf returns the scanner with the least key, or nil if all are done.
 func leastOf(scanners []*entryScanner) (least *entryScanner) {
 	for _, s := range scanners {
-		if !s.done && (least == nil || s.key.compare(least.key) < 0) {
+		if !s.done && (least == nil || s.key.Compare(least.key) < 0) {
 			least = s
 		}
 	}
@@ -130,13 +130,13 @@ func leastOf(scanners []*entryScanner) (least *entryScanner) {
 }
 
 // mergeKey consumes the entries of a key in files, which are all files that may have it.
-func (m *groupMerger) mergeKey(key hashedKey, files []mergedFile) error {
-	m.key = hashedKey{key.hash, append(m.key.key[:0], key.key...)}
+func (m *groupMerger) mergeKey(key Key, files []mergedFile) error {
+	m.key = Key{key.Hash, append(m.key.Encoded[:0], key.Encoded...)}
 	superseded := false
 	for i, f := range files {
 		changed := f.whole
 		for _, s := range f.sections {
-			if s.done || s.key.compare(m.key) != 0 {
+			if s.done || s.key.Compare(m.key) != 0 {
 				continue
 			}
 			changed = true
@@ -191,11 +191,11 @@ func (m *groupMerger) mergeValue(s *entryScanner, file int, superseded bool) err
 	if err != nil {
 		return err
 	}
-	return m.to.RestoreValue(st, m.key.key, value)
+	return m.to.RestoreValue(st, m.key.Encoded, value)
 }
 
 func (m *groupMerger) beginPieces(st *State) {
-	m.pieces.Reset(func(piece []byte) error { return m.to.RestoreValue(st, m.key.key, piece) })
+	m.pieces.Reset(func(piece []byte) error { return m.to.RestoreValue(st, m.key.Encoded, piece) })
 }
 
 // addElement adds an element to the pieces, unless it is nil.

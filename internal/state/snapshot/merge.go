@@ -47,7 +47,7 @@ func merge(a, b mergedSection) (mergedSection, error) {
 		case x.done && y.done:
 			out.head.Count = a.head.Count + b.head.Count
 			return out, nil
-		case x.done, !y.done && y.key.compare(x.key) < 0:
+		case x.done, !y.done && y.key.Compare(x.key) < 0:
 			next = &y
 		}
 		out.data = append(out.data, next.entry...)
@@ -58,7 +58,7 @@ func merge(a, b mergedSection) (mergedSection, error) {
 // sectionCursor iterates over the entries of a section.
 type sectionCursor struct {
 	head               SectionHeader
-	key                hashedKey
+	key                Key
 	entry, value, rest []byte
 	n                  int
 	done               bool
@@ -90,8 +90,8 @@ func (c *sectionCursor) advance() {
 		c.err = malformed("entry %d of %d: %v", c.n, c.head.Count, err)
 		return
 	}
-	k := hashedKey{keygroup.HashEncoded(key), key}
-	if c.n > 1 && c.key.compare(k) >= 0 {
+	k := Key{keygroup.HashEncoded(key), key}
+	if c.n > 1 && c.key.Compare(k) >= 0 {
 		c.err = malformed("entry %d of %d is out of order", c.n, c.head.Count)
 		return
 	}

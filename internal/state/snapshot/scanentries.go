@@ -8,7 +8,7 @@ import (
 type entryScanner struct {
 	*Scanner
 	head       SectionHeader
-	key        hashedKey
+	key        Key
 	valueBytes int
 	// entries counts the keys that were read. done is true after the last entry.
 	entries int
@@ -28,12 +28,12 @@ func (s *entryScanner) nextKey() error {
 	if err != nil {
 		return err
 	}
-	k := hashedKey{keygroup.HashEncoded(key), key}
+	k := Key{keygroup.HashEncoded(key), key}
 	s.entries++
-	if s.entries > 1 && s.key.compare(k) >= 0 {
+	if s.entries > 1 && s.key.Compare(k) >= 0 {
 		return s.fail(malformed("entry %d of %d is out of order", s.entries, s.head.Count))
 	}
-	s.key = (hashedKey{k.hash, append(s.key.key[:0], key...)})
+	s.key = (Key{k.Hash, append(s.key.Encoded[:0], key...)})
 	if s.head.State.Kind != ChangedKeys {
 		s.valueBytes, err = s.itemSize(s.head.State.Format.Size)
 	}
