@@ -3,7 +3,6 @@
 package heap
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -73,16 +72,25 @@ func (c *counted) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// BenchmarkRestore restores 10 million keys from a base, and from a base with ten deltas.
+// BenchmarkRestore restores large, small and tiny key groups, from a base alone and with deltas.
 func BenchmarkRestore(b *testing.B) {
-	b.Run("base", func(b *testing.B) { benchRestore(b, 0) })
-	b.Run("changes=10", func(b *testing.B) { benchRestore(b, 10) })
+	for _, size := range []struct{ groups, keys int }{{4, 1_000_000}, {128, 1_000_000}, {8192, 100_000}} {
+		for _, deltas := range []int{0, 1, 10} {
+			b.Run(fmt.Sprintf("groups=%d/deltas=%d", size.groups, deltas), func(b *testing.B) {
+				benchRestore(b, size.groups, size.keys, deltas)
+			})
+		}
+	}
 }
 
-func benchRestore(b *testing.B, files int) {
-	const keys = 10_000_000
+func benchRestore(b *testing.B, groups, keys, files int) {
+	options := func(o *Options) {
+		o.Incremental = true
+		o.MaxParallelism = groups
+		o.Range = whole(groups)
+	}
 	n := newNumber("count")
-	x := newBenchWith(b, int64Key, keys, incremental, n.Field)
+	x := newBenchWith(b, int64Key, keys, options, n.Field)
 	blobs, chain := mem.New(), []snapshot.File(nil)
 	write := func(since uint32) uint32 {
 		f := x.store.Freeze()
@@ -108,26 +116,18 @@ func benchRestore(b *testing.B, files int) {
 		x.each(i*keys/100, keys/20, func() { n.add(x.cur) })
 		last = write(last)
 	}
+	b.ReportAllocs()
 	b.ResetTimer()
 	start := cpuTime(b)
 	for range b.N {
-		o := newBenchWith(b, int64Key, 1, incremental, newNumber("count").Field)
-		c, err := snapshot.OpenChain(b.Context(), blobs, "", chain, whole(128))
+		o := newBenchWith(b, int64Key, 1, options, newNumber("count").Field)
+		c, err := snapshot.OpenChain(b.Context(), blobs, "", chain, whole(groups))
 		if err != nil {
 			b.Fatal(err)
 		}
-		for _, g := range c.Groups() {
-			r, err := c.ReadOperator(b.Context(), g, "op")
-			for err == nil {
-				var h snapshot.SectionHeader
-				var data []byte
-				if h, data, err = r.Next(); err == nil {
-					err = o.store.RestoreSection(g, h.State, h.Count, data)
-				}
-			}
-			if !errors.Is(err, io.EOF) {
-				b.Fatal(err)
-			}
+		op := &snapshot.Operator{ID: "op", States: o.store.States()}
+		if err := c.LoadRange(b.Context(), whole(groups), op, o.store.Loader()); err != nil {
+			b.Fatal(err)
 		}
 		if o.store.Len() != keys {
 			b.Fatal(o.store.Len())
