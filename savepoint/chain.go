@@ -2,9 +2,9 @@ package savepoint
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
+	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -53,21 +53,58 @@ func (s *Snapshot) chainLocations(ctx context.Context, op *snapshot.Operator, su
 
 // group reads a key group.
 func (c *chain) group(ctx context.Context, g int) (*snapshot.RawGroup, error) {
-	r, err := c.files.ReadOperator(ctx, g, c.op.ID)
-	if err != nil {
+	to := sectionCollector{keyBytes: c.op.KeyFormat.Size}
+	if err := c.files.Load(ctx, g, c.op, &to); err != nil {
 		return nil, err
 	}
 	raw := snapshot.NewRawGroup(g, c.op.ID, *c.op.KeyFormat)
-	for {
-		h, data, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return raw, nil
-		}
-		if err == nil {
-			err = raw.Section(h.State, h.Count, data)
-		}
-		if err != nil {
-			return nil, err
+	// The sections are in the order of their first keys, which would differ between key groups.
+	for _, st := range c.op.States {
+		for _, s := range to.sections {
+			if s.state.Name != st.Name {
+				continue
+			}
+			if err := raw.Section(*s.state, s.count, s.data); err != nil {
+				return nil, err
+			}
 		}
 	}
+	return raw, nil
+}
+
+// sectionCollector is a snapshot.Loader that turns the values of one key group into sections.
+type sectionCollector struct {
+	keyBytes int
+	sections []collectedSection
+}
+
+type collectedSection struct {
+	state *snapshot.State
+	count int
+	data  []byte
+}
+
+// BufferBytes sets no limit, because the result holds the whole key group anyway.
+func (*sectionCollector) BufferBytes() int                 { return math.MaxInt32 }
+func (*sectionCollector) TakesPieces(string) bool          { return false }
+func (*sectionCollector) BeginGroup(int, int, int64) error { return nil }
+func (*sectionCollector) EndGroup() error                  { return nil }
+func (*sectionCollector) NoteBase(int, int, int64)         {}
+
+func (c *sectionCollector) RestoreSection(_ int, st snapshot.State, count int, data []byte) error {
+	c.sections = append(c.sections, collectedSection{&st, count, data})
+	return nil
+}
+
+func (c *sectionCollector) RestoreValue(st *snapshot.State, key, value []byte) error {
+	i := slices.IndexFunc(c.sections, func(s collectedSection) bool { return s.state == st })
+	if i < 0 {
+		i = len(c.sections)
+		c.sections = append(c.sections, collectedSection{state: st})
+	}
+	s := &c.sections[i]
+	s.count++
+	s.data = snapshot.AppendItem(s.data, c.keyBytes, key)
+	s.data = snapshot.AppendItem(s.data, st.Format.Size, value)
+	return nil
 }

@@ -99,24 +99,9 @@ func (s *groupSorter) TakesPieces(state string) bool {
 	return kind == List || kind == Map
 }
 
-func (s *groupSorter) RestoreSection(_ int, st snapshot.State, count int, data []byte) error {
-	for i := range count {
-		var value []byte
-		key, rest, err := snapshot.Item(data, s.op.KeyFormat.Size)
-		if err == nil {
-			value, data, err = snapshot.Item(rest, st.Format.Size)
-		}
-		if err != nil {
-			return malformed("state %q, entry %d of %d: %v", st.Name, i+1, count, err)
-		}
-		if err := s.beginEntry(&st, key, value); err != nil {
-			return err
-		}
-	}
-	if len(data) > 0 {
-		return malformed("state %q: %d trailing bytes after the last of %d entries", st.Name, len(data), count)
-	}
-	return s.endEntry()
+// RestoreSection refuses raw state, which has no keys to sort by. An operator that lists any is not sorted.
+func (*groupSorter) RestoreSection(_ int, st snapshot.State, _ int, _ []byte) error {
+	return malformed("state %q differs from its description in %s", st.Name, snapshot.MetadataName)
 }
 
 func (s *groupSorter) RestoreValue(st *snapshot.State, key, value []byte) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/sections"
 	"github.com/weirstream/weir/state"
 )
 
@@ -177,7 +177,7 @@ func (j *mapJob) stored(s *mapSnapshot) *Stored {
 	return stored
 }
 
-// smallBuffer makes a loader receive its key groups value by value, and its collections in pieces.
+// smallBuffer makes a loader take its key groups for large ones, and so receive its collections in pieces.
 type smallBuffer struct{ snapshot.Loader }
 
 func (smallBuffer) BufferBytes() int { return 100 }
@@ -215,17 +215,10 @@ func (j *mapJob) read(s *mapSnapshot, groups keygroup.Range, fn func(int, snapsh
 	}
 	chain, err := snapshot.OpenChain(ctx, j.blobs, mapDir, s.files, groups)
 	j.check(err)
-	for g := groups.First; g <= groups.Last; g++ {
-		r, err := chain.ReadOperator(ctx, g, "op")
-		j.check(err)
-		for {
-			h, data, err := r.Next()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			j.check(err)
-			j.check(fn(g, h.State, h.Count, data))
-		}
+	all, err := sections.Read(ctx, chain, &snapshot.Operator{ID: "op", KeyFormat: &s.key, States: s.states}, groups)
+	j.check(err)
+	for _, sec := range all {
+		j.check(fn(sec.Group, sec.State, sec.Count, sec.Data))
 	}
 }
 

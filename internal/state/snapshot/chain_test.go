@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -86,17 +88,73 @@ func putChain(t testing.TB, blobs storage.Blobs, files ...map[int][]section) []F
 
 var anyGroup = keygroup.Range{First: 0, Last: 1 << 15}
 
+// collector is a Loader that turns the values of a key group into sections.
+type collector struct {
+	buffer   int
+	sections []section
+	// announced is the number of keys that BeginGroup received, and last is the newest key.
+	announced int
+	last      *Key
+}
+
+func (c *collector) BufferBytes() int       { return c.buffer }
+func (*collector) TakesPieces(string) bool  { return false }
+func (*collector) NoteBase(int, int, int64) {}
+func (*collector) EndGroup() error          { return nil }
+
+func (c *collector) BeginGroup(_, keys int, _ int64) error {
+	c.announced = keys
+	c.last = nil
+	return nil
+}
+
+func (c *collector) RestoreSection(_ int, st State, count int, data []byte) error {
+	c.sections = append(c.sections, section{SectionHeader{"op", keyFormat, st, count}, data})
+	return nil
+}
+
+func (c *collector) RestoreValue(st *State, key, value []byte) error {
+	k := Key{keygroup.HashEncoded(key), bytes.Clone(key)}
+	if c.last != nil && c.last.Compare(k) > 0 {
+		return fmt.Errorf("key %q follows %q", key, c.last.Encoded)
+	}
+	c.last = &k
+	i := slices.IndexFunc(c.sections, func(s section) bool { return s.State == *st })
+	if i < 0 {
+		i = len(c.sections)
+		c.sections = append(c.sections, section{SectionHeader{"op", keyFormat, *st, 0}, nil})
+	}
+	s := &c.sections[i]
+	s.Count++
+	s.Data = AppendItem(AppendItem(s.Data, 0, key), st.Format.Size, value)
+	return nil
+}
+
+var chainOperator = &Operator{ID: "op", States: []State{{Name: "x"}, {Name: "y"}, {Name: "m"}, {Name: "raw"}}}
+
+// loadSections returns the merged sections of a key group. It loads the key group as a small one and as a large
+// one, and fails the test if the results differ.
+func loadSections(t *testing.T, c *Chain, group int) ([]section, error) {
+	t.Helper()
+	small, large := &collector{buffer: maxSmallGroup}, &collector{buffer: 1}
+	err := c.Load(t.Context(), group, chainOperator, small)
+	largeErr := c.Load(t.Context(), group, chainOperator, large)
+	if errors.Is(err, ErrMalformed) != errors.Is(largeErr, ErrMalformed) {
+		t.Fatalf("a small key group gives the error %v, a large one %v", err, largeErr)
+	}
+	if err == nil && !reflect.DeepEqual(small.sections, large.sections) {
+		t.Fatalf("a small key group gives %+v, a large one %+v", small.sections, large.sections)
+	}
+	return small.sections, cmp.Or(err, largeErr)
+}
+
 // readChain returns the content of a key group in a chain, as "state key=value" and "raw bytes".
-func readChain(ctx context.Context, blobs storage.Blobs, files []File, group int) ([]string, error) {
-	c, err := OpenChain(ctx, blobs, "", files, anyGroup)
+func readChain(t *testing.T, blobs storage.Blobs, files []File, group int) ([]string, error) {
+	c, err := OpenChain(t.Context(), blobs, "", files, anyGroup)
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.ReadOperator(ctx, group, "op")
-	if err != nil {
-		return nil, err
-	}
-	sections, err := readAll(r)
+	sections, err := loadSections(t, c, group)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +205,7 @@ var wantChain = map[int]string{
 func checkChain(t *testing.T, blobs storage.Blobs, files []File) {
 	t.Helper()
 	for g, want := range wantChain {
-		got, err := readChain(t.Context(), blobs, files, g)
+		got, err := readChain(t, blobs, files, g)
 		if err != nil || strings.Join(got, ", ") != want {
 			t.Errorf("group %d: %v, %v, want %s", g, got, err, want)
 		}
@@ -167,10 +225,10 @@ func TestChain(t *testing.T) {
 		t.Errorf("operators %v", got)
 	}
 	// A key group that was rewritten in full does not need the earlier files.
-	if got, err := readChain(t.Context(), blobs, files[2:], 3); err != nil || strings.Join(got, ", ") != wantChain[3] {
+	if got, err := readChain(t, blobs, files[2:], 3); err != nil || strings.Join(got, ", ") != wantChain[3] {
 		t.Errorf("the last files: %v, %v", got, err)
 	}
-	_, err = readChain(t.Context(), blobs, files[2:], 1)
+	_, err = readChain(t, blobs, files[2:], 1)
 	expect.ErrorIs(t, err, ErrMalformed)
 }
 
@@ -182,11 +240,38 @@ func TestChainPrefetchesDeltas(t *testing.T) {
 	check(t, err)
 	opened := blobs.reads.Load()
 	for _, g := range c.Groups() {
-		_, err := c.ReadOperator(t.Context(), g, "op")
-		check(t, err)
+		check(t, c.Load(t.Context(), g, chainOperator, &collector{buffer: maxSmallGroup}))
 	}
 	if n := blobs.reads.Load() - opened; n != 2 {
 		t.Errorf("%d reads for 4 key groups, want only the 2 necessary reads of the base file", n)
+	}
+}
+
+// The headers of these sections suggest 4 keys.
+func TestSmallGroupAnnouncesItsKeysExactly(t *testing.T) {
+	blobs := mem.New()
+	files := putChain(t, blobs,
+		map[int][]section{1: {valuesOf("x", entries{"a": 1, "b": 2, "c": 3, "d": 4}), valuesOf("y", entries{"d": 5})}},
+		map[int][]section{1: {keysOf("a", "b", "c", "e"), valuesOf("x", entries{"e": 6})}})
+	c, err := OpenChain(t.Context(), blobs, "", files, anyGroup)
+	check(t, err)
+	to := &collector{buffer: maxSmallGroup}
+	check(t, c.Load(t.Context(), 1, chainOperator, to))
+	if to.announced != 2 {
+		t.Errorf("%d keys are announced, want 2", to.announced)
+	}
+}
+
+// The key groups of a range share a buffer, but a loader may keep raw state.
+func TestRawStateOutlivesItsGroup(t *testing.T) {
+	blobs := mem.New()
+	files := putChain(t, blobs, map[int][]section{1: {rawOf("one")}, 2: {rawOf("two")}})
+	c, err := OpenChain(t.Context(), blobs, "", files, anyGroup)
+	check(t, err)
+	to := &collector{buffer: maxSmallGroup}
+	check(t, c.LoadRange(t.Context(), anyGroup, chainOperator, to))
+	if want := []section{rawOf("one"), rawOf("two")}; !reflect.DeepEqual(to.sections, want) {
+		t.Errorf("got %+v, want %+v", to.sections, want)
 	}
 }
 
@@ -215,15 +300,16 @@ func TestChainRefuses(t *testing.T) {
 		files []map[int][]section
 		want  string
 	}{
-		"keys out of order": {[]map[int][]section{base, {1: {disorder}}}, "changed key 2 of 2 is out of order"},
-		"a key twice":       {[]map[int][]section{base, {1: {twice}}}, "changed key 2 of 2 is out of order"},
+		"keys out of order": {[]map[int][]section{base, {1: {disorder}}}, "entry 2 of 2 is out of order"},
+		"a key twice":       {[]map[int][]section{base, {1: {twice}}}, "entry 2 of 2 is out of order"},
 		"trailing bytes":    {[]map[int][]section{base, {1: {long}}}, "1 trailing bytes"},
 		"keys come twice":   {[]map[int][]section{base, {1: {keysOf("a"), keysOf("b")}}}, "second list of changed keys"},
+		"keys and all keys": {[]map[int][]section{base, {1: {keysOf("a"), allKeys()}}}, "second list of changed keys"},
 		"no keys":           {[]map[int][]section{base, {1: {valuesOf("x", entries{"a": 1})}}}, `state "x" precedes the list of changed keys`},
 		"a short base":      {[]map[int][]section{{1: {shortBase}}, {1: {keysOf("a")}}}, "entry 2 of 2"},
 	} {
 		blobs := mem.New()
-		_, err := readChain(t.Context(), blobs, putChain(t, blobs, c.files...), 1)
+		_, err := readChain(t, blobs, putChain(t, blobs, c.files...), 1)
 		if !errors.Is(err, ErrMalformed) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "key group 1") {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
@@ -278,17 +364,24 @@ func FuzzChain(f *testing.F) {
 		blobs := mem.New()
 		files := putChain(t, blobs, map[int][]section{1: {with(state, oldCount, old)}},
 			map[int][]section{1: {with(list, keyCount, keys), with(state, count, data)}})
-		got, err := readChain(t.Context(), blobs, files, 1)
+		got, err := readChain(t, blobs, files, 1)
 		if err != nil {
 			return
 		}
-		before, _ := readChain(t.Context(), blobs, files[:1], 1)
+		before, err := readChain(t, blobs, files[:1], 1)
+		check(t, err)
 		gone := map[string]bool{}
 		for rest := keys; len(rest) > 0; {
 			var k []byte
 			k, rest, err = Item(rest, 0)
 			check(t, err)
 			gone[string(k)] = true
+		}
+		for rest := data; len(rest) > 0; rest = rest[countState.Format.Size:] {
+			var k []byte
+			k, rest, err = Item(rest, 0)
+			check(t, err)
+			gone[string(k)] = true // A value supersedes older ones even if its key is not listed.
 		}
 		var want []string
 		for _, e := range before {
@@ -297,7 +390,7 @@ func FuzzChain(f *testing.F) {
 			}
 		}
 		blobs = mem.New()
-		newer, err := readChain(t.Context(), blobs, putChain(t, blobs, map[int][]section{1: {with(state, count, data)}}), 1)
+		newer, err := readChain(t, blobs, putChain(t, blobs, map[int][]section{1: {with(state, count, data)}}), 1)
 		check(t, err)
 		want = slices.Sorted(slices.Values(append(want, newer...)))
 		if !slices.Equal(got, want) && !strings.Contains(string(old)+string(keys), "=") {

@@ -39,11 +39,7 @@ func readPatched(t *testing.T, files ...[]section) ([]section, error) {
 	blobs := mem.New()
 	c, err := OpenChain(t.Context(), blobs, "", putChain(t, blobs, groups...), anyGroup)
 	check(t, err)
-	r, err := c.ReadOperator(t.Context(), 1, "op")
-	if err != nil {
-		return nil, err
-	}
-	return readAll(r)
+	return loadSections(t, c, 1)
 }
 
 func TestChainAppliesPatches(t *testing.T) {

@@ -32,6 +32,7 @@
 // writes the packs, Store writes the metadata, and Uploads.Complete makes the files available
 // to later checkpoints.
 //
-// To read, call Load, then OpenFile, or OpenChain for a subtask with deltas. ReadOperator
-// loads one operator's state in a key group into memory, and FileReader.Scan streams it.
+// To restore, call Load, then OpenChain for each subtask. Chain.LoadRange merges the files and
+// passes the state to a Loader. To read a single file, call OpenFile. FileReader.ReadOperator
+// loads one operator's sections in a key group into memory, and FileReader.Scan streams them.
 package snapshot

@@ -2,9 +2,7 @@ package snapshot
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/concurrent"
@@ -12,20 +10,21 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Loader receives the keyed state of an operator. A small key group arrives as sections. A large one
-// arrives as BeginGroup, its values, and EndGroup. No method may keep the bytes of its arguments, except
-// for the section of raw state.
+// Loader receives the keyed state of an operator. A key group arrives as its raw state, followed by BeginGroup, its
+// values, and EndGroup. Those calls may be omitted if it has no values. No method may keep the bytes of its
+// arguments, except for the section of raw state.
 type Loader interface {
 	// BufferBytes returns the size of the largest key group that may be read into memory at once.
 	BufferBytes() int
-	// RestoreSection receives count entries of a state. Raw state always arrives in this form.
+	// RestoreSection receives a section of raw state.
 	RestoreSection(group int, st State, count int, data []byte) error
 	// BeginGroup announces the values of a key group. keys and bytes are estimates.
 	BeginGroup(group, keys int, bytes int64) error
 	// TakesPieces reports whether a value of the named state may arrive as several pieces.
 	TakesPieces(state string) bool
 	// RestoreValue receives a value or its next piece. Keys ascend by hash and then by their bytes. The
-	// values of a key are adjacent, and so are the pieces of a value.
+	// values of a key are adjacent, and so are the pieces of a value. Within a key group, the values of a state
+	// have the same pointer st, whose target does not change.
 	RestoreValue(st *State, key, value []byte) error
 	EndGroup() error
 	// NoteBase receives the index of the newest file of a chain that holds the full state of a key group, and the
@@ -71,75 +70,55 @@ func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operat
 	if !slices.ContainsFunc(c.files, func(f *FileReader) bool { return int64(len(f.ahead)) < f.want.Size }) {
 		window.Items = 1 // All files are in memory, so further goroutines would have nothing to wait for.
 	}
+	m := groupMerger{op: op, to: to} // One merger takes all key groups, so that they share its buffers.
+	defer m.buffer.close()
 	return concurrent.InOrder(ctx, window, wanted, prefetch, func(g int, held *Chain, err error) error {
 		if err != nil {
 			return err
 		}
-		return held.Load(ctx, g, op, to)
+		return held.load(ctx, g, &m)
 	})
 }
-
-// maxMergedGroup is the size of the largest key group that is merged into sections in memory. That takes three further
-// copies, which for a key group of 9 MB are more than the running job needs.
-const maxMergedGroup = 2 << 20
 
 // Load passes the merged state of an operator in key group g to a loader. It skips the states that op does
 // not list. Its memory is bounded by the loader's buffer, the largest element, and the patches of one key.
 func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error {
-	m := groupMerger{group: g, op: op, to: to}
-	defer m.close()
-	held, room := c.filesFor(g), int64(to.BufferBytes())
-	for i, f := range slices.Backward(held.files) {
-		f, err := f.holding(ctx, g, op.ID, &room)
-		if err == nil {
-			held.files[i], err = f, m.addFile(ctx, f)
+	m := groupMerger{op: op, to: to}
+	defer m.buffer.close()
+	return c.load(ctx, g, &m)
+}
+
+func (c *Chain) load(ctx context.Context, g int, m *groupMerger) error {
+	m.begin(g)
+	defer m.end()
+	room := int64(m.bufferBytes)
+	for i, f := range slices.Backward(c.files) {
+		// A delta that lacks the key group has no effect on it, except that the newest file replaces all raw state.
+		if _, holds := f.search(g); !holds && f.isDelta && i < len(c.files)-1 {
+			continue
 		}
+		f, err := f.holding(ctx, g, m.op.ID, &room)
 		if err != nil {
 			return err
 		}
-		if m.isComplete() {
-			c.noteBase(g, f, to)
-			break
+		whole, err := m.addFile(ctx, f)
+		if err != nil {
+			return err
+		}
+		if whole {
+			m.to.NoteBase(g, i, f.groupBytes(g))
+			return c.inGroup(g, m.run())
 		}
 	}
-	if m.isComplete() && m.bytes > int64(min(to.BufferBytes(), maxMergedGroup)) {
-		return c.inGroup(g, m.run())
-	}
-	sections, err := held.ReadOperator(ctx, g, op.ID)
-	if err != nil {
-		return err
-	}
-	for err == nil {
-		var h SectionHeader
-		var data []byte
-		if h, data, err = sections.Next(); errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil && op.StateNamed(h.State.Name) != nil {
-			err = to.RestoreSection(g, h.State, h.Count, data)
-		}
-	}
-	return c.inGroup(g, err)
+	return c.inGroup(g, malformed("operator %s: the files hold only deltas and no full state", m.op.ID))
 }
 
-// noteBase tells a loader that base, or the file of which it is a copy, holds the full state of key group g.
-func (c *Chain) noteBase(g int, base *FileReader, to Loader) {
-	var size int64
-	if i, ok := base.search(g); ok {
-		size = base.groups[i].length
+// groupBytes returns the stored size of key group g, which is 0 if the file lacks it.
+func (f *FileReader) groupBytes(g int) int64 {
+	if i, ok := f.search(g); ok {
+		return f.groups[i].length
 	}
-	to.NoteBase(g, slices.IndexFunc(c.files, func(f *FileReader) bool { return f.want == base.want }), size)
-}
-
-// filesFor returns a copy of the chain without the deltas that have no effect on key group g. The newest file always
-// has one, because it replaces all raw state.
-func (c *Chain) filesFor(g int) (needed Chain) {
-	for i, f := range c.files {
-		if _, holds := f.search(g); holds || i == 0 || i == len(c.files)-1 {
-			needed.files = append(needed.files, f)
-		}
-	}
-	return needed
+	return 0
 }
 
 func (c *Chain) inGroup(g int, err error) error {
@@ -156,12 +135,16 @@ func (f *FileReader) holding(ctx context.Context, g int, operator string, room *
 	if len(ranges) != 1 || ranges[0].end-ranges[0].off > *room {
 		return f, nil
 	}
-	b, err := f.read(ctx, ranges[0].off, ranges[0].end-ranges[0].off)
+	off, size := ranges[0].off, ranges[0].end-ranges[0].off
+	*room -= size
+	if f.holds(off, size) {
+		return f, nil
+	}
+	b, err := f.read(ctx, off, size)
 	if err != nil {
 		return nil, f.wrap(err)
 	}
 	held := *f
-	held.ahead, held.aheadAt = b, ranges[0].off
-	*room -= int64(len(b))
+	held.ahead, held.aheadAt = b, off
 	return &held, nil
 }

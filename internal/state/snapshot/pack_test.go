@@ -183,8 +183,7 @@ func TestSmallFileIsRestoredInOneRequest(t *testing.T) {
 	check(t, err)
 	for _, g := range c.Groups() {
 		for _, op := range c.Operators() {
-			_, err := c.ReadOperator(t.Context(), g, op)
-			check(t, err)
+			check(t, c.Load(t.Context(), g, &Operator{ID: op}, &collector{buffer: maxSmallGroup}))
 		}
 	}
 	if n := blobs.reads.Load(); n != 1 || len(c.Groups()) < 2 {

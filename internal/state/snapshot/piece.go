@@ -15,6 +15,9 @@ const (
 	LargeValue = 1 << 20
 )
 
+// mapKind is the kind of a map state.
+const mapKind = "map"
+
 // PieceWriter divides elements into pieces. Without a call of Reset it only collects them in Buf.
 type PieceWriter struct {
 	// Buf is where the caller appends elements, before it calls Added.
@@ -22,6 +25,8 @@ type PieceWriter struct {
 	count int
 	emit  func(piece []byte) error
 	err   error
+	// whole is true if the collection becomes a single piece.
+	whole bool
 }
 
 // countRoom is the number of bytes that a PieceWriter keeps free for the count.
@@ -35,7 +40,7 @@ func (w *PieceWriter) Reset(emit func(piece []byte) error) {
 // Added records that n elements were appended to Buf.
 func (w *PieceWriter) Added(n int) {
 	w.count += n
-	if w.emit != nil && len(w.Buf) >= PieceBytes {
+	if w.emit != nil && !w.whole && len(w.Buf) >= PieceBytes {
 		_ = w.Flush() // The error is kept.
 	}
 }

@@ -1,8 +1,6 @@
 package snapshot
 
 import (
-	"fmt"
-
 	"github.com/weirstream/weir/codec"
 )
 
@@ -28,7 +26,7 @@ func (r *RawGroup) Section(st State, count int, data []byte) error {
 
 // Scan is like FileReader.Scan.
 func (r *RawGroup) Scan() *Scanner {
-	return &Scanner{what: fmt.Sprintf("key group %d, operator %s", r.group, r.operator), raw: r.sections}
+	return &Scanner{group: r.group, operator: r.operator, raw: r.sections}
 }
 
 // Read is like FileReader.ReadOperator.

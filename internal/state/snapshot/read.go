@@ -217,8 +217,6 @@ type GroupReader struct {
 	// Group is the key group.
 	Group    int
 	sections parser
-	// merged holds the sections if the reader comes from a Chain.
-	merged []mergedSection
 }
 
 // ReadPayload decodes the payload of a key group and verifies every checksum in it. It does not
@@ -361,11 +359,6 @@ func (c chunk) appendTo(dst []byte, zr *zstd.Decoder) ([]byte, error) {
 // Next returns the next section, or io.EOF after the last section. data is never modified, so the
 // caller may keep it.
 func (r *GroupReader) Next() (h SectionHeader, data []byte, err error) {
-	if len(r.merged) > 0 {
-		s := r.merged[0]
-		r.merged = r.merged[1:]
-		return s.head, s.data, nil
-	}
 	if r.sections.err == nil && len(r.sections.src) == 0 {
 		return SectionHeader{}, nil, io.EOF
 	}

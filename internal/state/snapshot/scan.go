@@ -23,7 +23,9 @@ const scanAhead = 256 << 10
 type Scanner struct {
 	ctx  context.Context
 	file *FileReader // nil if raw holds all data
-	what string
+	// group, operator and state are for error messages. Only a scanner of a single section has a state.
+	group           int
+	operator, state string
 	// ranges are the unread byte ranges of the file. stored holds bytes that were read but not yet
 	// decompressed.
 	ranges []byteRange
@@ -48,7 +50,7 @@ type byteRange struct{ off, end int64 }
 // Scan returns a scanner over only the sections of one operator in key group g. The scanner is
 // empty if the operator has no state in g or the file lacks g.
 func (f *FileReader) Scan(ctx context.Context, g int, operator string) *Scanner {
-	return &Scanner{ctx: ctx, file: f, what: fmt.Sprintf("key group %d, operator %s", g, operator), ranges: f.partRanges(g, operator)}
+	return &Scanner{ctx: ctx, file: f, group: g, operator: operator, ranges: f.partRanges(g, operator)}
 }
 
 // partRanges returns the byte ranges of the sections of an operator in key group g.
@@ -156,16 +158,23 @@ func (s *Scanner) take(n int) ([]byte, error) {
 	return s.raw[s.at-n : s.at : s.at], nil
 }
 
-// fork returns an independent scanner of the rest of the current section.
-func (s *Scanner) fork() *Scanner {
+// fork returns an independent scanner of the rest of the current section, which belongs to the named state.
+func (s *Scanner) fork(state string) *Scanner {
 	c := *s
-	c.ranges = slices.Clone(s.ranges)
-	c.raw = slices.Clone(s.raw[s.at:][:min(len(s.raw)-s.at, s.left)])
+	c.state = state
+	c.raw = s.raw[s.at:][:min(len(s.raw)-s.at, s.left)]
 	c.at = 0
 	c.zstd = nil
 	c.cursor = nil
+	if !s.isDecompressed() { // Either scanner would overwrite raw with its next chunk.
+		c.ranges = slices.Clone(s.ranges)
+		c.raw = slices.Clone(c.raw)
+	}
 	return &c
 }
+
+// isDecompressed reports whether no chunk remains. The bytes of raw then never change.
+func (s *Scanner) isDecompressed() bool { return len(s.stored) == 0 && len(s.ranges) == 0 }
 
 // Left returns the number of unconsumed bytes of the current section.
 func (s *Scanner) Left() int { return s.left }
@@ -189,7 +198,10 @@ func (s *Scanner) Close() {
 
 func (s *Scanner) fail(err error) error {
 	if s.err == nil {
-		s.err = fmt.Errorf("%s: %w", s.what, err)
+		if s.state != "" {
+			err = fmt.Errorf("state %q: %w", s.state, err)
+		}
+		s.err = fmt.Errorf("key group %d, operator %s: %w", s.group, s.operator, err)
 		if s.file != nil {
 			s.err = s.file.wrap(s.err)
 		}
@@ -222,7 +234,7 @@ func (s *Scanner) skip() error {
 // skipChunk skips the next chunk without decompressing or verifying it, if the whole chunk belongs
 // to the current section. It reports whether it did so.
 func (s *Scanner) skipChunk() (bool, error) {
-	if len(s.stored) == 0 && len(s.ranges) == 0 {
+	if s.isDecompressed() {
 		return false, nil
 	}
 	if err := s.read(chunkHeaderSize); err != nil {
@@ -273,7 +285,7 @@ func (s *Scanner) decompressNext() error {
 	if s.err != nil {
 		return s.err
 	}
-	if len(s.stored) == 0 && len(s.ranges) == 0 {
+	if s.isDecompressed() {
 		return io.EOF
 	}
 	if s.at > 0 {

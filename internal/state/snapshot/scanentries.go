@@ -1,14 +1,20 @@
 package snapshot
 
 import (
+	"fmt"
+
 	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
 // entryScanner reads the entries of one section. After each nextKey, the caller consumes the value.
 type entryScanner struct {
 	*Scanner
-	head       SectionHeader
+	head SectionHeader
+	// st is what a Loader receives for head.State. It describes the map if the section holds patches.
+	st *State
+	// key is valid until the next call of nextKey. keyBuf backs it, unless it can stay in the scanner's buffer.
 	key        Key
+	keyBuf     []byte
 	valueBytes int
 	// entries counts the keys that were read. done is true after the last entry.
 	entries int
@@ -24,20 +30,39 @@ func (s *entryScanner) nextKey() error {
 		}
 		return nil
 	}
-	key, err := s.item(s.head.KeyFormat.Size)
-	if err != nil {
-		return err
-	}
-	k := Key{keygroup.HashEncoded(key), key}
 	s.entries++
-	if s.entries > 1 && s.key.Compare(k) >= 0 {
+	encoded, err := s.item(s.head.KeyFormat.Size)
+	if err != nil {
+		return s.inEntry(err)
+	}
+	key := Key{keygroup.HashEncoded(encoded), encoded}
+	// The hashes settle the order of nearly all keys, without a call.
+	if key.Hash <= s.key.Hash && s.entries > 1 && key.Compare(s.key) <= 0 {
 		return s.fail(malformed("entry %d of %d is out of order", s.entries, s.head.Count))
 	}
-	s.key = (Key{k.Hash, append(s.key.Encoded[:0], key...)})
-	if s.head.State.Kind != ChangedKeys {
-		s.valueBytes, err = s.itemSize(s.head.State.Format.Size)
+	if !s.isDecompressed() { // The value may need the next chunk, which overwrites the key.
+		s.keyBuf = append(s.keyBuf[:0], encoded...)
+		key.Encoded = s.keyBuf
 	}
-	return err
+	s.key = key
+	if s.head.State.Kind == ChangedKeys {
+		return nil
+	}
+	if s.valueBytes, err = s.itemSize(s.head.State.Format.Size); err != nil {
+		return s.inEntry(err)
+	}
+	return nil
+}
+
+func (s *entryScanner) inEntry(err error) error {
+	return fmt.Errorf("entry %d of %d: %w", s.entries, s.head.Count, err)
+}
+
+// rewind returns to the start of a section that was decompressed before its first key was read.
+func (s *entryScanner) rewind() {
+	s.left += s.at
+	s.at = 0
+	s.entries = 0
 }
 
 func (s *entryScanner) skipValue() error {

@@ -46,7 +46,7 @@ func (s *subtask) catchUp(from, to int64) {
 	}
 }
 
-// Few key groups arrive as values, and many as sections.
+// A restore streams a few large key groups, and decompresses each of many small ones at once.
 func TestRestoredJoinStaysByTime(t *testing.T) {
 	t.Parallel()
 	for _, groups := range []int{2, 128} {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/sections"
 )
 
 // HeapIncremental is Heap with delta snapshots.
@@ -47,7 +48,7 @@ func deltas[K comparable](t *testing.T, b Backend, o Options, key func(*rand.Ran
 			*o.now = last.now
 			o.wm = last.wm
 			o.model = clone(last.model)
-			o.restore(last.read(t, r.blobs, whole()), whole())
+			o.restore(r.readSections(last, whole()), whole())
 			last.number, last.frozen = 1, nil
 			again := &deltaRun[K]{run: o, blobs: r.blobs, chains: []*chain[K]{last}, files: r.files}
 			again.drive(o.rng.IntN(60) + 30)
@@ -182,40 +183,25 @@ func (r *deltaRun[K]) complete(i int) {
 	}
 }
 
-// read returns the sections of the groups.
-func (c *chain[K]) read(t testing.TB, blobs *mem.Blobs, mine keygroup.Range) []section {
-	t.Helper()
-	sections, err := readChain(blobs, "", c.files, mine)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return sections
+// readSections returns the sections of the groups in a chain of the store.
+func (r *deltaRun[K]) readSections(c *chain[K], mine keygroup.Range) []section {
+	r.t.Helper()
+	op := &snapshot.Operator{ID: "op", KeyFormat: new(r.store.KeyFormat()), States: r.store.States()}
+	all, err := readChain(r.blobs, "", c.files, op, mine)
+	r.check(err)
+	return all
 }
 
 // readChain returns the sections of the groups in the files of a chain.
-func readChain(blobs storage.Blobs, dir string, chain []snapshot.File, mine keygroup.Range) (sections []section, err error) {
+func readChain(blobs storage.Blobs, dir string, chain []snapshot.File, op *snapshot.Operator,
+	mine keygroup.Range,
+) ([]section, error) {
 	ctx := context.Background()
 	files, err := snapshot.OpenChain(ctx, blobs, dir, chain, mine)
 	if err != nil {
 		return nil, err
 	}
-	for _, g := range files.Groups() {
-		if !mine.Contains(g) {
-			continue
-		}
-		p, err := files.ReadOperator(ctx, g, "op")
-		for err == nil {
-			var h snapshot.SectionHeader
-			var data []byte
-			if h, data, err = p.Next(); err == nil {
-				sections = append(sections, section{g, h.State, h.Count, data})
-			}
-		}
-		if !errors.Is(err, io.EOF) {
-			return nil, err
-		}
-	}
-	return sections, nil
+	return sections.Read(ctx, files, op, mine)
 }
 
 // verifyRestore restores a snapshot at a random parallelism and compares all state with the model.
@@ -231,7 +217,7 @@ func (r *deltaRun[K]) verifyRestore(c *chain[K]) {
 				o.model[k] = content.clone()
 			}
 		}
-		o.restore(c.read(r.t, r.blobs, mine), mine)
+		o.restore(r.readSections(c, mine), mine)
 		o.all()
 		o.fireAll(entry.EventTime)
 		o.fireAll(entry.ProcessingTime)

@@ -27,7 +27,7 @@ func expiry(t *testing.T, b Backend) {
 	f.Release()
 	count := map[string]int{}
 	for _, sec := range sections {
-		count[sec.st.Name] += sec.count
+		count[sec.State.Name] += sec.Count
 	}
 	if want := map[string]int{"stamps": keys / 2, "recent": keys / 2}; fmt.Sprint(count) != fmt.Sprint(want) {
 		t.Errorf("the snapshot holds %v, want only the unexpired half of the keys, %v", count, want)

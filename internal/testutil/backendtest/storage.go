@@ -85,7 +85,8 @@ func (s *snapshotStorage) chain(f *heap.Frozen, c *heap.Chain, of interface {
 		for _, name := range sub.DataFiles() {
 			chain = append(chain, files[name])
 		}
-		sections, err := readChain(s.blobs, dir, chain, s.groups)
+		op := &snapshot.Operator{ID: "op", KeyFormat: new(part.KeyFormat()), States: part.States()}
+		sections, err := readChain(s.blobs, dir, chain, op, s.groups)
 		keep(id, sections, err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/sections"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -252,12 +253,7 @@ func (c *content) expected(now int64) *content {
 }
 
 // section is a section as a heap.GroupWriter received it.
-type section struct {
-	group int
-	st    snapshot.State
-	count int
-	data  []byte
-}
+type section = sections.Section
 
 type collector struct {
 	group    int
@@ -265,7 +261,7 @@ type collector struct {
 }
 
 func (c *collector) Section(st snapshot.State, count int, data []byte) error {
-	c.sections = append(c.sections, section{c.group, st, count, bytes.Clone(data)})
+	c.sections = append(c.sections, section{Group: c.group, State: st, Count: count, Data: bytes.Clone(data)})
 	return nil
 }
 
@@ -287,11 +283,7 @@ func (s *subject[K]) restore(sections []section, r keygroup.Range) {
 	s.check(s.store.Restored())
 }
 
-func (s *subject[K]) load(sections []section, r keygroup.Range) {
+func (s *subject[K]) load(all []section, r keygroup.Range) {
 	s.t.Helper()
-	for _, sec := range sections {
-		if r.Contains(sec.group) {
-			s.check(s.store.RestoreSection(sec.group, sec.st, sec.count, sec.data))
-		}
-	}
+	s.check(sections.Load(s.t.Context(), all, s.store.KeyFormat(), r, s.store.Loader()))
 }
