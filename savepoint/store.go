@@ -119,7 +119,7 @@ func (s *store[K, S]) restore(ctx context.Context, p groupLocation, op *snapshot
 	for {
 		h, data, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return s.store.Restored()
+			return nil
 		}
 		switch {
 		case err != nil:

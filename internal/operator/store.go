@@ -44,7 +44,7 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 		err = c.Restore.Keyed(groupsOf(c), rawLoader{s.Core, states})
 	}
 	if err == nil {
-		err = finishRestore(s, keys, c.Restore, files)
+		finishRestore(s, keys, c.Restore, files)
 	}
 	returned = true
 	return s, err
@@ -81,18 +81,14 @@ func (l rawLoader) RestoreSection(group int, st snapshot.State, count int, data 
 }
 
 // finishRestore ends a restore. If it can, the next checkpoint adds a delta to the restored files.
-func finishRestore(s *store, keys *KeyType, r *stage.Restore, files *diversion) error {
-	if err := s.Restored(); err != nil {
-		return err
-	}
+func finishRestore(s *store, keys *KeyType, r *stage.Restore, files *diversion) {
 	if files.hasTaken() { // A delta would not list those keys when they expire.
 		files.finish()
-		return nil
+		return
 	}
 	if chain := s.Chain(); chain != nil && r.Chain != nil && r.KeyFormat == keys.format {
 		chain.ResumeFrom(r.Chain, r.States)
 	}
-	return nil
 }
 
 // groupsOf returns the key groups of a subtask.

@@ -13,6 +13,7 @@
 //   - prototest: Protobuf messages without generated code.
 //   - released: the lists of released names.
 //   - script: data-driven tests.
+//   - sections: the sections of a store as the values of a restore, and the reverse.
 //   - storagetest: the acceptance suite of storages, and a storage that fails on demand.
 //   - tabletest: queries of tables, their model, and random changes.
 //   - tcpproxy: connections that lag or go silent.

@@ -273,9 +273,6 @@ func TestChainResumesFromARestoredChain(t *testing.T) {
 		o.uploads = snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 2, Stage: "s"}, files)
 		o.restore(r, s)
 		o.store.Chain().ResumeFrom(&s.sub, c.states(o.store.States()))
-		if err := o.store.Restored(); err != nil {
-			t.Fatal(err)
-		}
 		o.set(rng, 20, 40, 60)
 		next := o.checkpoint(true)
 		if len(next.files) != c.files {

@@ -11,7 +11,7 @@
 // The stage's goroutine owns the Store and makes these calls:
 //
 //  1. New.
-//  2. To restore: the calls of Loader, then Restored.
+//  2. To restore: the calls of Loader.
 //  3. For each batch: Bind, Seek for each record, then Release.
 //  4. Between batches: AdvanceEventTime and AdvanceProcessingTime to fire timers, and Freeze at a
 //     barrier.

@@ -50,9 +50,6 @@ func (s *Store[K]) Loader() snapshot.Loader { return &s.core }
 // HasGrown reports whether the batch of BindSome should end, to free memory.
 func (s *Store[K]) HasGrown() bool { return s.core.HasGrown() }
 
-// Restored ends a restore.
-func (s *Store[K]) Restored() error { return s.core.Restored() }
-
 // NextTimer returns the earliest timer of the current key.
 func (s *Store[K]) NextTimer(at entry.Domain) (millis int64, ok bool) { return s.core.NextTimer(at) }
 

@@ -1,6 +1,7 @@
 package heap
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/internal/base/printable"
@@ -34,56 +35,34 @@ func (s *Store[K]) bindDecodedKey() {
 }
 
 // RestoreSection loads one section of a key group that the store owns: count entries in data, as a
-// GroupWriter received them. Sections may come in any order, but with a tier the sections of one
-// key group must be adjacent. Call Restored after the last section. The state is looked up by name
-// and must have the stored kind; values in another format are converted. After an error the store
-// is unusable.
+// GroupWriter received them. Sections may come in any order. The state is looked up by name and must
+// have the stored kind; values in another format are converted. A store with a tier refuses sections,
+// because a row needs all states of its key at once; see RestoreValue. After an error the store is unusable.
 func (c *core) RestoreSection(group int, st snapshot.State, count int, data []byte) error {
 	c.Release()
-	restore := c.restore
-	if c.cache != nil {
-		restore = c.bufferSection
-	}
-	if err := restore(group, st, count, data); err != nil {
+	if err := c.restoreSection(group, st, count, data); err != nil {
 		return fmt.Errorf("restore state %q of operator %q, key group %d: %w", st.Name, c.operator, group, err)
 	}
 	c.resampleUsage()
 	return nil
 }
 
-// Restored ends a restore.
-func (c *core) Restored() error {
-	if c.cache == nil {
-		return nil
-	}
-	return c.restoreGroup()
-}
-
-// checkSection validates a section and returns its field and the converter of its values.
-func (c *core) checkSection(group int, st snapshot.State, count int, data []byte) (*entry.Field, *converter, error) {
+func (c *core) restoreSection(group int, st snapshot.State, count int, data []byte) error {
 	if !c.groups.Contains(group) {
-		return nil, nil, fmt.Errorf("the subtask owns groups %v only", c.groups)
+		return fmt.Errorf("the subtask owns groups %v only", c.groups)
 	}
-	i := c.fieldNamed(st.Name)
-	if i < 0 {
-		return nil, nil, fmt.Errorf("the operator declares no such state")
-	}
-	// Every key and value takes at least one byte, which bounds the untrusted count.
-	if count < 0 || count > len(data)/(max(c.keyBytes, 1)+max(st.Format.Size, 1)) {
-		return nil, nil, fmt.Errorf("invalid count: %d entries in %d bytes", count, len(data))
-	}
-	conv, err := c.converterOf(c.fields[i], st)
-	return c.fields[i], conv, err
-}
-
-func (c *core) restore(group int, st snapshot.State, count int, data []byte) error {
-	f, conv, err := c.checkSection(group, st, count, data)
+	f, conv, err := c.fieldFor(st)
 	if err != nil {
 		return err
 	}
-	if t := &c.tables[group-c.groups.First]; t.used+uint32(count) > t.limit && t.used == 0 {
-		c.grow(group-c.groups.First, uint32(count))
+	if c.cache != nil {
+		return errors.New("a store with a tier takes values, not sections")
 	}
+	// Every key and value takes at least one byte, which bounds the untrusted count.
+	if count < 0 || count > len(data)/(max(c.keyBytes, 1)+max(st.Format.Size, 1)) {
+		return fmt.Errorf("invalid count: %d entries in %d bytes", count, len(data))
+	}
+	c.reserve(group-c.groups.First, count)
 	c.readTime()
 	for n := range count {
 		rest, err := c.restoreEntry(group, f, conv, data)
@@ -96,6 +75,24 @@ func (c *core) restore(group int, st snapshot.State, count int, data []byte) err
 		return fmt.Errorf("%d trailing bytes after the last of %d entries", len(data), count)
 	}
 	return nil
+}
+
+// reserve sizes an empty table for a number of keys, so that it does not grow in steps. It leaves a table that has
+// keys alone, because the later sections of a key group mostly repeat them.
+func (c *core) reserve(g, keys int) {
+	if t := &c.tables[g]; t.used == 0 && uint32(keys) > t.limit {
+		c.grow(g, uint32(keys))
+	}
+}
+
+// fieldFor returns the field of a stored state and the converter of its values.
+func (c *core) fieldFor(st snapshot.State) (*entry.Field, *converter, error) {
+	i := c.fieldNamed(st.Name)
+	if i < 0 {
+		return nil, nil, errors.New("the operator declares no such state")
+	}
+	conv, err := c.converterOf(c.fields[i], st)
+	return c.fields[i], conv, err
 }
 
 func (c *core) fieldNamed(name string) int {
@@ -128,7 +125,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 	p := c.find(c.table(hash), hash, 0)
 	if p == nil {
 		p, _ = c.insert(hash, 0)
-	} else {
+	} else { // An earlier section had the key, and a snapshot may have begun since.
 		c.preserveEntry(p)
 	}
 	if f.Has(p) {
@@ -140,6 +137,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 	if err != nil {
 		return nil, fmt.Errorf("key %v: %w", printable.Value(c.decoder.decodedKey()), err)
 	}
+	// Timers are found through the wheel of their domain, which a snapshot does not store.
 	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
 		c.index(&c.domains[d], p)
 	}

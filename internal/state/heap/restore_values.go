@@ -2,7 +2,6 @@ package heap
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"unsafe"
@@ -22,8 +21,10 @@ type groupLoad struct {
 	// rows and scratch are nil if the keys go into the table.
 	rows    Changes
 	scratch []uint64
-	// diverted is true if each key is offered to the Diverter.
-	diverted bool
+	// diverter, if not nil, is offered each key.
+	diverter Diverter
+	// states holds the states that have had a value.
+	states []loadedState
 	// bytes is the size of the rows so far.
 	bytes int
 	// p is the entry of the current key, or nil. loaded has the bits of its fields so far, of which last
@@ -32,6 +33,15 @@ type groupLoad struct {
 	key    []byte
 	loaded uint32
 	last   *entry.Field
+}
+
+func (l *groupLoad) currentKey() Key { return Key{Hash: *entry.Hash(l.p), Encoded: l.key} }
+
+// loadedState is a stored state with the result of fieldFor, which costs more than restoring a small value.
+type loadedState struct {
+	stored *snapshot.State
+	field  *entry.Field
+	conv   *converter
 }
 
 // TakesPieces implements snapshot.Loader.
@@ -46,51 +56,26 @@ func (c *core) BeginGroup(group, keys int, size int64) error {
 	if !c.groups.Contains(group) {
 		return fmt.Errorf("the subtask owns groups %v only", c.groups)
 	}
-	if err := c.Restored(); err != nil {
-		return err
-	}
 	g := group - c.groups.First
-	if c.tables[g].used > 0 || c.cache != nil && c.cache.restored[g] {
+	if c.tables[g].used > 0 { // beginKey inserts without a search.
 		return errGroupTwice
 	}
-	if c.beginDiverted(group, keys, size) {
-		return nil
-	}
-	if c.cache != nil && !c.admitGroup(g, keys, size) {
-		return c.beginRows(group)
-	}
 	c.load = groupLoad{group: group}
-	c.grow(g, uint32(keys))
 	c.readTime()
+	if c.cache != nil {
+		return c.cache.beginGroup(g, keys, size)
+	}
+	c.reserve(g, keys)
 	return nil
 }
 
 var errGroupTwice = errors.New("the key group occurs twice")
 
-// beginRows begins a key group that goes to the tier.
-func (c *core) beginRows(group int) error {
-	c.stopDeltas()
-	rows, err := c.cache.tier.Load()
-	if err != nil {
-		return c.cache.tierError(err)
-	}
-	c.load = groupLoad{rows: rows, scratch: make([]uint64, c.size/8)}
-	c.continueRows(group)
-	c.readTime()
-	return nil
-}
-
-// continueRows makes the open bulk load take the keys of a later key group.
-func (c *core) continueRows(group int) {
-	c.load.group = group
-	c.cache.groups[group-c.groups.First].partial, c.cache.written = true, true
-}
-
 // RestoreValue implements snapshot.Loader. After an error the store is unusable.
 func (c *core) RestoreValue(st *snapshot.State, key, value []byte) error {
-	f, conv, err := c.checkSection(c.load.group, *st, 0, nil)
+	s, err := c.loadedStateOf(st)
 	if err == nil {
-		err = c.restoreValue(f, conv, key, value)
+		err = c.restoreValue(s.field, s.conv, key, value)
 	}
 	if err != nil {
 		return fmt.Errorf("restore state %q of operator %q: %w", st.Name, c.operator, err)
@@ -98,6 +83,23 @@ func (c *core) RestoreValue(st *snapshot.State, key, value []byte) error {
 	return nil
 }
 
+// loadedStateOf finds a state by its pointer, which is the same for all its values in a key group.
+func (c *core) loadedStateOf(st *snapshot.State) (*loadedState, error) {
+	l := &c.load
+	for i := range l.states {
+		if l.states[i].stored == st {
+			return &l.states[i], nil
+		}
+	}
+	f, conv, err := c.fieldFor(*st)
+	if err != nil {
+		return nil, err
+	}
+	l.states = append(l.states, loadedState{st, f, conv})
+	return &l.states[len(l.states)-1], nil
+}
+
+// restoreValue adds a value, or its next piece, to the entry of a key.
 func (c *core) restoreValue(f *entry.Field, conv *converter, key, value []byte) (err error) {
 	l := &c.load
 	if l.p == nil || !bytes.Equal(key, l.key) {
@@ -105,22 +107,25 @@ func (c *core) restoreValue(f *entry.Field, conv *converter, key, value []byte) 
 			return err
 		}
 	}
-	load := f.Load
-	if f == l.last && f.Collection != nil {
-		load = f.Collection.Extend
-	} else if l.loaded&f.Bit != 0 {
+	isNextPiece := f == l.last && f.Collection != nil
+	if !isNextPiece && l.loaded&f.Bit != 0 {
 		return fmt.Errorf("key %v occurs twice", printable.Value(c.decoder.decodedKey()))
 	}
-	l.loaded, l.last = l.loaded|f.Bit, f
+	l.loaded |= f.Bit
+	l.last = f
+	load := f.Load
+	if isNextPiece {
+		load = f.Collection.Extend
+	}
 	if value, err = conv.value(value); err == nil {
 		err = load(value, conv.of.TTL, l.p, c.arena, c.cur.Now)
 	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("key %v: %w", printable.Value(c.decoder.decodedKey()), err)
-	case f.Spilled(l.p) > 0:
+	case f.Spilled(l.p) > 0: // Otherwise the pieces of a spilled collection would accumulate in memory.
 		f.Spill.Flush(l.p)
-	default:
+	default: // The collection may spill before its next piece arrives.
 		f.Grown(l.p)
 	}
 	return nil
@@ -136,7 +141,8 @@ func (c *core) beginKey(key []byte) error {
 	if g := keygroup.Group(hash, c.max); g != l.group {
 		return fmt.Errorf("key %v belongs to group %d", printable.Value(c.decoder.decodedKey()), g)
 	}
-	if l.p != nil && cmp.Or(cmp.Compare(hash, *entry.Hash(l.p)), bytes.Compare(key, l.key)) < 0 {
+	// Ascending keys are distinct, so the table needs no search. A bulk load requires that order too.
+	if l.p != nil && hash <= *entry.Hash(l.p) && (Key{Hash: hash, Encoded: key}).Compare(l.currentKey()) < 0 {
 		return fmt.Errorf("key %v occurs twice or is out of order", printable.Value(c.decoder.decodedKey()))
 	}
 	if err := c.endKey(); err != nil {
@@ -148,13 +154,14 @@ func (c *core) beginKey(key []byte) error {
 	c.decoder.bindDecodedKey()
 	if l.rows == nil {
 		l.p, _ = c.insert(hash, 0)
-	} else {
+	} else { // The fields encode a row only from an entry, but this one never enters a table.
 		clear(l.scratch)
 		l.p = entry.Ptr(unsafe.Pointer(unsafe.SliceData(l.scratch)))
-		*entry.Hash(l.p), *entry.Bits(l.p) = hash, entry.Used
+		*entry.Hash(l.p) = hash
+		*entry.Bits(l.p) = entry.Used
 		c.storeKey(l.p, 0)
 	}
-	if c.cache != nil {
+	if c.cache != nil { // insert does this only while deltas are tracked.
 		c.markNew(l.p)
 	}
 	return nil
@@ -167,44 +174,23 @@ func (c *core) endKey() error {
 	if p == nil {
 		return nil
 	}
-	if c.load.diverted {
+	if c.load.diverter != nil {
 		if err := c.offer(p); err != nil {
 			return err
 		}
 	}
+	// The timers of a key that goes to the tier are indexed too, so that they load it when they are due.
 	for i := range c.domains {
 		if d := &c.domains[i]; d.field != nil && d.field.Has(p) {
 			c.index(d, p)
 		}
 	}
 	if c.load.rows != nil {
-		return c.putRestored(p)
+		return c.cache.putRestored(p)
 	}
 	c.keepRestored(p)
-	if c.cache != nil && c.cache.isOverfull() {
-		c.cache.trim(evictionPass{})
-	}
-	return nil
-}
-
-// putRestored writes the row of a scratch entry and frees its memory.
-func (c *core) putRestored(p entry.Ptr) (err error) {
-	defer c.releaseKey(p)
-	if *entry.Bits(p)&entry.Present == 0 {
-		return nil
-	}
-	b := c.cache
-	c.cache.spillEntry(p, c.cache.evictedLimit)
-	if b.row, err = c.cache.appendRow(b.row[:0], p, c.arena.View()); err != nil {
-		return err
-	}
-	c.cache.detachTimers(c.load.group-c.groups.First, p)
-	c.clearFields(p)
-	b.noteRow(len(b.row))
-	c.load.bytes += len(b.row)
-	b.keyBuf = c.cache.appendRowKey(b.keyBuf[:0], c.load.group, p, c.arena.View())
-	if err := c.load.rows.Put(b.keyBuf, b.row); err != nil {
-		return c.cache.tierError(err)
+	if c.cache != nil {
+		c.cache.endRestoredKey()
 	}
 	return nil
 }
@@ -215,7 +201,7 @@ func (c *core) EndGroup() error {
 		return err
 	}
 	rows := c.load.rows
-	c.load = (groupLoad{})
+	c.load = groupLoad{} // trim maintains the tier only while no bulk load is open.
 	if rows != nil {
 		if err := rows.Commit(); err != nil {
 			return c.cache.tierError(err)

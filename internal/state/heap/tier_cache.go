@@ -21,6 +21,7 @@ import (
 //	tables:    noteResize, vacantIn, removeVacant
 //	timers:    beginGrowth, loadDue, loadRef, pin, isAbsent, dropAll
 //	snapshots: finishSpills, startFlush, recordFlush
+//	restoring: beginGroup, putRestored, endRestoredKey, bufferBytes, tierError
 //	reading:   mayHaveRows, tierKeys, peekRow, peekHeads, peekSpilled
 //
 // Package operator calls the exported methods. The stage's goroutine owns the Cache. The encoder of a snapshot uses only
@@ -90,10 +91,8 @@ type Cache struct {
 
 	// Restoring (tier_restore.go).
 
-	// restoring buffers the sections of group until the key group is complete.
-	restoring []storedSection
-	group     int
-	restored  []bool
+	// restored is true for each table whose key group has begun.
+	restored []bool
 	// resident counts the groups that were restored into their tables.
 	resident int
 	// diverter is nil unless Divert was called.

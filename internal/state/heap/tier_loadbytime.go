@@ -20,19 +20,20 @@ const minBulkLoad = 16 << 20
 func (c *Cache) LoadByTime(ctx context.Context, s FrozenByTime) error {
 	defer s.Release()
 	c.store.Release()
-	c.lastFlush.wait()
+	c.lastFlush.wait() // The stage must not write to the tier during a flush.
 	for group := c.store.groups.First; group <= c.store.groups.Last; group++ {
 		if err := s.BeginGroup(group, c.store.arena.View()); err != nil {
 			return err
 		}
-		if c.store.load.rows != nil {
-			c.store.continueRows(group)
-		} else if err := c.store.beginRows(group); err != nil {
+		if c.store.load.rows != nil { // The previous key groups have not reached minBulkLoad.
+			c.continueRows(group)
+		} else if err := c.beginRows(group); err != nil {
 			return err
 		}
 		if err := c.loadParts(ctx, s); err != nil {
 			return err
 		}
+		// endKey leaves the bulk load open, and EndGroup commits it.
 		end := c.store.endKey
 		if c.store.load.bytes >= minBulkLoad || group == c.store.groups.Last {
 			end = c.store.EndGroup
@@ -56,6 +57,7 @@ func (c *Cache) loadParts(ctx context.Context, s FrozenByTime) error {
 	if len(loaders) == 0 {
 		return nil
 	}
+	// Every key has a timer, but not always the other states, so the timers enumerate the keys.
 	timers := slices.IndexFunc(c.store.fields, func(f *entry.Field) bool { return f.Kind == entry.EventTimers })
 	return s.Part(c.store.fields[timers]).Keys(func(k Key) error {
 		for _, load := range loaders {
@@ -69,13 +71,13 @@ func (c *Cache) loadParts(ctx context.Context, s FrozenByTime) error {
 
 // loaderOf returns the function that restores the value of a part's current key, if it has one.
 func (c *Cache) loaderOf(f *entry.Field, part Part) func(key []byte) error {
-	var unchanged converter
+	var unchanged converter // The values were never stored, so they have the current format.
 	var pieces snapshot.PieceWriter
 	var current, value []byte
 	restore := func(value []byte) error { return c.store.restoreValue(f, &unchanged, current, value) }
 	return func(key []byte) error {
 		current = key
-		if part.Write == nil {
+		if part.Write == nil { // The value is not a collection, so it has no pieces.
 			value = part.Append(value[:0], nil)
 			return restore(value)
 		}

@@ -1,160 +1,104 @@
 package heap
 
-import (
-	"bytes"
-	"cmp"
-	"fmt"
+import "github.com/weirstream/weir/internal/state/entry"
 
-	"github.com/weirstream/weir/internal/base/printable"
-	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/snapshot"
-)
+// This file decides where the keys of a restored key group go: to the Diverter, into the table, or as rows into a
+// bulk load of the tier. The keys arrive in the order of rows; see restore_values.go.
 
-// A store with a tier buffers the sections of a key group and restores them together. If there is
-// enough memory, they go into the table. Otherwise the sections, which are sorted like rows, are
-// merged into rows and bulk-loaded into the tier.
+// Divert sets the Diverter of the restore. The store must have a tier and event timers.
+func (c *core) Divert(d Diverter) { c.cache.diverter = d }
 
-// storedSection is a buffered section with a cursor on its next entry.
-type storedSection struct {
-	st    snapshot.State
-	field *entry.Field
-	conv  *converter
-	count int
-	data  []byte
-
-	// head, hash and value are the key, hash and value of the next entry. done is true if no entry
-	// is left.
-	head, value []byte
-	hash        uint32
-	done        bool
+// SafeMemory returns the bytes that the store can expect to keep when the state of a number of equal stores exceeds
+// their budget: half of an equal part. The store must have a tier.
+func (c *core) SafeMemory(stores int) int64 {
+	share := c.cache.share
+	return max(share.Nominal(), share.Room()/2/int64(stores))
 }
 
-// bufferSection keeps a section until its key group is complete.
-func (c *core) bufferSection(group int, st snapshot.State, count int, data []byte) error {
-	f, conv, err := c.checkSection(group, st, count, data)
-	if err != nil {
-		return err
-	}
-	b := c.cache
-	if len(b.restoring) > 0 && b.group != group {
-		if err := c.restoreGroup(); err != nil {
-			return err
-		}
-	}
-	if b.restored[group-c.groups.First] {
+// beginGroup chooses the destination of the key group of table g. keys and size are as in snapshot.Loader.
+func (c *Cache) beginGroup(g, keys int, size int64) error {
+	if c.restored[g] { // An empty table does not prove that the key group is new: its keys may be in the tier.
 		return errGroupTwice
 	}
-	b.group = group
-	b.restoring = append(b.restoring, storedSection{st: st, field: f, conv: conv, count: count, data: bytes.Clone(data)})
+	c.restored[g] = true
+	s := c.store
+	inMemory := 2*int64(keys)*int64(s.size) + size // A table is about half full.
+	switch {
+	case c.diverter != nil && c.diverter.WantsGroup(s.load.group, inMemory):
+		// Most keys leave the table at once, so it is not sized for them.
+		s.load.diverter = c.diverter
+	case c.admitGroup(keys, size):
+		s.reserve(g, keys)
+	default:
+		return c.beginRows(s.load.group)
+	}
 	return nil
 }
 
-// restoreGroup restores the buffered sections.
-func (c *core) restoreGroup() error {
-	b := c.cache
-	if len(b.restoring) == 0 {
-		return nil
-	}
-	keys, size := 0, 0
-	for _, p := range b.restoring {
-		keys, size = max(keys, p.count), size+len(p.data)
-	}
-	restore := c.restoreRows
-	if c.beginDiverted(b.group, keys, int64(size)) {
-		restore = c.mergeSections
-	} else if c.admitGroup(b.group-c.groups.First, keys, int64(size)) {
-		restore = c.restoreTable
-	}
-	err := restore()
-	clear(b.restoring)
-	b.restoring = b.restoring[:0]
-	c.cache.trim(evictionPass{})
-	return err
-}
-
-// admitGroup records the restore of a key group, and reports whether the key group fits in memory.
-func (c *core) admitGroup(g, keys int, size int64) bool {
-	b := c.cache
-	b.restored[g] = true
+// admitGroup reports whether a key group fits in memory, and if so counts it as resident.
+func (c *Cache) admitGroup(keys int, size int64) bool {
+	s := c.store
 	// Tables rarely shrink, so leave room for the key groups that have no table yet. Each has about
 	// as many keys as this group.
-	others := int64(len(c.tables)-1-b.resident) * int64(keys) * int64(c.size)
-	if !b.share.Fits(c.bytesOf(uint32(4*min(keys, 1<<29))) + 2*size + others) {
+	others := int64(len(s.tables)-1-c.resident) * int64(keys) * int64(s.size)
+	// The limit on keys keeps the number of positions within a uint32.
+	table := s.bytesOf(uint32(4 * min(keys, 1<<29)))
+	if !c.share.Fits(table + 2*size + others) {
 		return false
 	}
-	b.resident++
+	c.resident++
 	return true
 }
 
-func (c *core) restoreTable() error {
-	for _, p := range c.cache.restoring {
-		if err := c.restore(c.cache.group, p.st, p.count, p.data); err != nil {
-			return fmt.Errorf("state %q: %w", p.st.Name, err)
-		}
+// beginRows begins a key group that goes to the tier.
+func (c *Cache) beginRows(group int) error {
+	s := c.store
+	s.stopDeltas() // A delta is made from the tables, which will not have these keys.
+	rows, err := c.tier.Load()
+	if err != nil {
+		return c.tierError(err)
 	}
+	s.load = groupLoad{rows: rows, scratch: make([]uint64, s.size/8)}
+	c.continueRows(group)
+	s.readTime()
 	return nil
 }
 
-// restoreRows merges the sections into rows.
-func (c *core) restoreRows() error {
-	if err := c.beginRows(c.cache.group); err != nil {
-		return err
-	}
-	return c.mergeSections()
+// continueRows makes the open bulk load take the keys of a later key group.
+func (c *Cache) continueRows(group int) {
+	c.store.load.group = group
+	c.groups[group-c.store.groups.First].partial = true
+	c.written = true
 }
 
-// mergeSections restores the sections key by key, and ends their key group.
-func (c *core) mergeSections() error {
-	b := c.cache
-	for i := range b.restoring {
-		if err := c.advanceSection(&b.restoring[i]); err != nil {
-			return fmt.Errorf("state %q: %w", b.restoring[i].st.Name, err)
-		}
-	}
-	for {
-		var least *storedSection
-		for i := range b.restoring {
-			if q := &b.restoring[i]; !q.done && (least == nil || q.compare(least) < 0) {
-				least = q
-			}
-		}
-		if least == nil {
-			return c.EndGroup()
-		}
-		err := c.restoreValue(least.field, least.conv, least.head, least.value)
-		if err = cmp.Or(err, c.advanceSection(least)); err != nil {
-			return fmt.Errorf("state %q: %w", least.st.Name, err)
-		}
-	}
-}
-
-// compare orders sections by their next key.
-func (p *storedSection) compare(o *storedSection) int {
-	return cmp.Or(cmp.Compare(p.hash, o.hash), bytes.Compare(p.head, o.head))
-}
-
-// advanceSection moves to the next entry of a section. Keys must be strictly ascending.
-func (c *core) advanceSection(q *storedSection) (err error) {
-	if q.count == 0 {
-		q.done = true
-		if len(q.data) > 0 {
-			return fmt.Errorf("%d trailing bytes after the last entry", len(q.data))
-		}
+// putRestored writes the row of a scratch entry and frees its memory.
+func (c *Cache) putRestored(p entry.Ptr) (err error) {
+	s := c.store
+	defer s.releaseKey(p)
+	if *entry.Bits(p)&entry.Present == 0 { // All its state has expired.
 		return nil
 	}
-	before := *q
-	q.count--
-	if q.head, q.data, err = snapshot.Item(q.data, c.keyBytes); err != nil {
-		return fmt.Errorf("key: %w", err)
+	// The entry leaves memory as in an eviction, so its collections spill at the same size.
+	c.spillEntry(p, c.evictedLimit)
+	if c.row, err = c.appendRow(c.row[:0], p, s.arena.View()); err != nil {
+		return err
 	}
-	if q.value, q.data, err = snapshot.Item(q.data, q.st.Format.Size); err != nil {
-		return fmt.Errorf("value: %w", err)
-	}
-	q.hash = keygroup.HashEncoded(q.head)
-	if before.head != nil && before.compare(q) >= 0 {
-		_, err := c.decoder.decodeKey(q.head)
-		return cmp.Or(err, fmt.Errorf("key %v occurs twice or is out of order", printable.Value(c.decoder.decodedKey())))
+	// From now on its timers are found through the row.
+	c.detachTimers(s.load.group-s.groups.First, p)
+	s.clearFields(p)
+	c.noteRow(len(c.row))
+	s.load.bytes += len(c.row)
+	c.keyBuf = c.appendRowKey(c.keyBuf[:0], s.load.group, p, s.arena.View())
+	if err := s.load.rows.Put(c.keyBuf, c.row); err != nil {
+		return c.tierError(err)
 	}
 	return nil
+}
+
+// endRestoredKey follows each key that goes into a table. The size of the key group was only an estimate, so eviction
+// cannot always wait for its end.
+func (c *Cache) endRestoredKey() {
+	if c.isOverfull() {
+		c.trim(evictionPass{})
+	}
 }

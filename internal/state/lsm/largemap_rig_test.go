@@ -135,7 +135,6 @@ func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) 
 			s.Chain().ResumeFrom(&old.sub, old.states)
 		}
 	}
-	j.check(s.Restored())
 	j.attempt++
 	s.uploads = snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: j.attempt, Stage: "op"}, files)
 	return s

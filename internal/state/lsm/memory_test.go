@@ -3,6 +3,7 @@
 package lsm
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/sections"
 	"github.com/weirstream/weir/state"
 )
 
@@ -142,10 +144,14 @@ func TestRestoreLeavesMemoryToAllGroups(t *testing.T) {
 	defer f.Release()
 	s, n := newStore(4 << 20)
 	defer s.Close()
+	var all []sections.Section
 	for g := range groups {
-		err = errors.Join(err, f.EncodeGroup(g, sectionFunc(func(st snapshot.State, count int, data []byte) error { return s.RestoreSection(g, st, count, data) })))
+		err = errors.Join(err, f.EncodeGroup(g, sectionFunc(func(st snapshot.State, count int, data []byte) error {
+			all = append(all, sections.Section{Group: g, State: st, Count: count, Data: bytes.Clone(data)})
+			return nil
+		})))
 	}
-	if err := errors.Join(err, s.Restored()); err != nil {
+	if err := errors.Join(err, sections.Load(t.Context(), all, s.KeyFormat(), f.Groups(), s.Loader())); err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {

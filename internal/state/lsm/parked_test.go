@@ -208,7 +208,7 @@ func TestSmallNativeRestoreNeedsNoDatabase(t *testing.T) {
 	v, err := OpenSnapshot(t.Context(), stored)
 	s.check(err)
 	op := &snapshot.Operator{KeyFormat: new(s.KeyFormat()), States: native.States}
-	s.check(errors.Join(v.Load(stored.Groups, op, native.States, s.Core()), v.Close(), s.Restored()))
+	s.check(errors.Join(v.Load(stored.Groups, op, native.States, s.Core()), v.Close()))
 	s.model = from.model
 	s.verify(keys)
 	if s.tier.db != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	sectionfile "github.com/weirstream/weir/internal/testutil/sections"
 )
 
 // taken is the snapshot of a subtask, which is stored as a worker stores it.
@@ -101,12 +102,11 @@ func (c *taken) load(groups keygroup.Range, to snapshot.Loader) error {
 		check(t, err)
 		return chain.LoadRange(t.Context(), groups, op, to)
 	}
+	var all []sectionfile.Section
 	for _, sec := range c.sections {
-		if groups.Contains(sec.group) {
-			check(t, to.RestoreSection(sec.group, sec.state, sec.count, []byte(sec.data)))
-		}
+		all = append(all, sectionfile.Section{Group: sec.group, State: sec.state, Count: sec.count, Data: []byte(sec.data)})
 	}
-	return nil
+	return sectionfile.Load(t.Context(), all, keyed.KeyFormat(), groups, to)
 }
 
 // restore replaces the operator with one that has restored the snapshots of all subtasks, which have the

@@ -277,13 +277,7 @@ func encode(f *heap.Frozen) ([]section, error) {
 }
 
 // restore fills the store from the sections of its groups.
-func (s *subject[K]) restore(sections []section, r keygroup.Range) {
-	s.t.Helper()
-	s.load(sections, r)
-	s.check(s.store.Restored())
-}
-
-func (s *subject[K]) load(all []section, r keygroup.Range) {
+func (s *subject[K]) restore(all []section, r keygroup.Range) {
 	s.t.Helper()
 	s.check(sections.Load(s.t.Context(), all, s.store.KeyFormat(), r, s.store.Loader()))
 }

@@ -209,11 +209,8 @@ func (r *run[K]) part(b Backend, all []*modelSnapshot[K], sub, parallelism int) 
 		}
 		if stored == nil {
 			r.readStored(m)
-			o.load(m.sections, mine)
+			o.restore(m.sections, mine)
 		}
-	}
-	if stored == nil {
-		o.check(o.store.Restored())
 	}
 	o.key = func(rng *rand.Rand) K {
 		for {
