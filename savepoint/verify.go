@@ -193,19 +193,16 @@ func (v *verifier) recordCorruption(err error) error {
 		return nil
 	case v.ctx.Err() != nil:
 		return context.Cause(v.ctx)
+	case !snapshot.IsCorrupt(err):
+		return err
 	}
-	for _, kind := range []error{snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound} {
-		if errors.Is(err, kind) {
-			for _, d := range strings.Split(err.Error(), "\n") {
-				// Files are read twice, for their checksum and their structure.
-				if !slices.Contains(v.report.Damage, d) {
-					v.report.Damage = append(v.report.Damage, d)
-				}
-			}
-			return nil
+	for _, d := range strings.Split(err.Error(), "\n") {
+		// Files are read twice, for their checksum and their structure.
+		if !slices.Contains(v.report.Damage, d) {
+			v.report.Damage = append(v.report.Damage, d)
 		}
 	}
-	return err
+	return nil
 }
 
 func (v *verifier) reportf(format string, args ...any) {

@@ -30,16 +30,7 @@ func missing(err error) bool {
 }
 
 // corrupt reports whether err means a corrupt or missing snapshot, as opposed to a storage failure.
-func corrupt(err error) bool {
-	for _, kind := range []error{
-		errIncomplete, snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound,
-	} {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
-}
+func corrupt(err error) bool { return snapshot.IsCorrupt(err) || errors.Is(err, errIncomplete) }
 
 // unreadable reports whether err means that a snapshot is corrupt or has a newer format, so that
 // its contents are unknown.

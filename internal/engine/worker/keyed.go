@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/internal/storage"
 )
 
 // keyedRestore restores the keyed state of one operator in one subtask. The operator's
@@ -113,17 +112,6 @@ func (r *Restored) openChain(ctx context.Context, s *snapshot.Subtask, groups ke
 	return snapshot.OpenChain(ctx, r.Blobs, r.Dir, files, groups)
 }
 
-// isCorrupt reports whether err means that snapshot files are missing or altered. Unlike a failure
-// of the storage, that does not go away with a restart.
-func isCorrupt(err error) bool {
-	for _, kind := range []error{snapshot.ErrNotSnapshot, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed, storage.ErrNotFound} {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
-}
-
 // explain adds the remedy to an error of reading keyed state, and makes it fatal if a restart cannot help. It
 // returns nil for nil.
 func (r *Restored) explain(err error) error {
@@ -132,7 +120,7 @@ func (r *Restored) explain(err error) error {
 		return err
 	case r.meta.IsNewer() && errors.Is(err, snapshot.ErrMalformed): // The checksums match, so the bytes are those of the writer.
 		return fmt.Errorf("%s was %w", r.name, newer.Errorf("this version does not understand its keyed state (%v)", err))
-	case isCorrupt(err):
+	case snapshot.IsCorrupt(err):
 		return recovery.AsFatal(recovery.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
 	case r.meta.IsNewer(): // The cause may be the conversion of a value, or a failure of the storage.
 		return recovery.WithAdvice(err, "the snapshot was written by a newer version of Weir, so run that version if this error persists")

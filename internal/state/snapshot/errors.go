@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/base/newer"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Errors about the content of a stored snapshot wrap one of these values, and add the file and the
@@ -21,6 +22,17 @@ var (
 	// ErrNewer means that a newer version of Weir wrote a format that this version cannot read.
 	ErrNewer = newer.Err
 )
+
+// IsCorrupt reports whether err means that files of a snapshot are missing or altered. Unlike a failure of the
+// storage, that does not go away with a retry. A newer format does not count.
+func IsCorrupt(err error) bool {
+	for _, kind := range []error{ErrNotSnapshot, ErrTruncated, ErrChecksum, ErrMalformed, storage.ErrNotFound} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
 
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrMalformed, fmt.Sprintf(format, args...))
