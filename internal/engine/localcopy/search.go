@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/file"
 )
 
 const (
@@ -77,7 +76,7 @@ func (s *Search) ByListing(ctx context.Context) (int64, error) {
 // ByName is like ByListing, but can miss a checkpoint whose id is not the next. It finds one of the next lookAhead ids
 // when a checkpoint is due, and any other id when a checkpoint is overdue or the leader has deleted the last one.
 func (s *Search) ByName(ctx context.Context) (int64, error) {
-	if _, isDirectory := s.blobs.(*file.Blobs); isDirectory {
+	if storage.IsDirectory(s.blobs) {
 		// A listing is free here, and finds any id at once.
 		return s.ByListing(ctx)
 	}

@@ -153,7 +153,7 @@ func (d *directory) claimants(ctx context.Context) (map[string][]string, error) 
 
 // allJobs returns every job in the checkpoint directory, selected or not.
 func (d *directory) allJobs(ctx context.Context) (jobs []string, err error) {
-	if _, local := d.blobs.(*file.Blobs); !local {
+	if !storage.IsDirectory(d.blobs) {
 		jobs, _, err = recovery.Jobs(ctx, d.blobs)
 		return jobs, err
 	}
