@@ -21,7 +21,7 @@ import (
 //	tables:    noteResize, vacantIn, removeVacant
 //	timers:    beginGrowth, loadDue, loadRef, pin, isAbsent, dropAll
 //	snapshots: finishSpills, startFlush, recordFlush
-//	restoring: beginGroup, putRestored, endRestoredKey, bufferBytes, tierError
+//	restoring: beginGroup, putRestored, endRestoredKey, tierError
 //	reading:   mayHaveRows, tierKeys, peekRow, peekHeads, peekSpilled
 //
 // Package operator calls the exported methods. The stage's goroutine owns the Cache. The encoder of a snapshot uses only
