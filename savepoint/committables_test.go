@@ -22,7 +22,10 @@ func withCommittables(t *testing.T) *savepoint.Snapshot {
 	m := &snapshot.Metadata{
 		Job: "job", Lineage: "l", Attempt: 3, ID: 7, Kind: snapshot.Checkpoint, KeyHash: keygroup.HashName, Ledger: "first", Deletes: []string{"job/chk-4"},
 		Operators: []snapshot.Operator{
-			{ID: "in", Kind: "source", Parallelism: 1, SplitFormat: &text, EnumeratorFormat: &text, Enumerator: []byte("all"), Subtasks: []snapshot.Subtask{{Splits: [][]byte{[]byte("at 5")}, Watermark: &wm, Ended: true}}},
+			{ID: "in", Kind: "source", Parallelism: 1, SplitFormat: &text, EnumeratorFormat: &text,
+				Enumerator: []byte("all"), Subtasks: []snapshot.Subtask{{
+					Unkeyed: snapshot.Unkeyed{Splits: [][]byte{[]byte("at 5")}, Watermark: &wm, Ended: true},
+				}}},
 			{ID: "out", Kind: "sink", Parallelism: 1, Subtasks: []snapshot.Subtask{{}}, CommittableFormat: &text, Committables: []snapshot.Committable{{Checkpoint: 7, Data: []byte("t7")}}},
 		},
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -268,7 +269,7 @@ func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	}
 	keyed := newKeyedPart(k.store, k.keys.format, raw)
 	k.addByTime(keyed.Frozen)
-	part := stage.Part{Keyed: keyed, MaxEventTime: k.storedMaxEventTime()}
+	part := stage.Part{Keyed: keyed, Unkeyed: snapshot.Unkeyed{MaxEventTime: k.storedMaxEventTime()}}
 	if k.eventTimers {
 		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()
 	}

@@ -210,7 +210,7 @@ func (t *task) barrier(b *stage.Barrier) error {
 }
 
 func (t *task) storeTables(b *stage.Barrier, next int, format codec.Format, tables []*backendFile) {
-	sub := snapshot.Subtask{Index: t.id.Subtask, Splits: [][]byte{{byte(next)}}}
+	sub := snapshot.Subtask{Index: t.id.Subtask, Unkeyed: snapshot.Unkeyed{Splits: [][]byte{{byte(next)}}}}
 	up, err := t.upload(b, tables, &sub)
 	switch {
 	case t.p.u.current.dead:
@@ -238,7 +238,9 @@ func (t *task) store(id int64, next int, format codec.Format) {
 	default:
 		t.p.c.Ack(Ack{Task: t.id, ID: id, Files: []snapshot.File{file}, Operators: []snapshot.Operator{{
 			ID: "rows", Parallelism: t.p.u.sc.subtasks, CommittableFormat: &format,
-			Subtasks: []snapshot.Subtask{{Index: t.id.Subtask, Splits: [][]byte{{byte(next)}}}},
+			Subtasks: []snapshot.Subtask{{Index: t.id.Subtask,
+				Unkeyed: snapshot.Unkeyed{Splits: [][]byte{{byte(next)}}},
+			}},
 		}}})
 	}
 }

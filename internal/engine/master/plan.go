@@ -201,7 +201,7 @@ func missesRecords(n *graph.Node, m *snapshot.Metadata) bool {
 func progress(m *snapshot.Metadata) (estimates []snapshot.Subtask) {
 	for _, op := range m.Operators {
 		latest, _ := snapshot.MaxEventTime(op.Subtasks)
-		estimates = append(estimates, snapshot.Subtask{Watermark: &latest})
+		estimates = append(estimates, snapshot.Subtask{Unkeyed: snapshot.Unkeyed{Watermark: &latest}})
 	}
 	return estimates
 }

@@ -107,7 +107,11 @@ func (j *lossJob) publish(id int64, deletes []int64, held ...string) {
 		}
 		sink.Committables = append(sink.Committables, c)
 	}
-	source := snapshot.Operator{ID: "clicks", Subtasks: []snapshot.Subtask{{Splits: [][]byte{fmt.Appendf(nil, "orders-0@offset %d", 100*id), []byte("orders-1@offset 5")}}}}
+	source := snapshot.Operator{ID: "clicks", Subtasks: []snapshot.Subtask{{
+		Unkeyed: snapshot.Unkeyed{
+			Splits: [][]byte{fmt.Appendf(nil, "orders-0@offset %d", 100*id), []byte("orders-1@offset 5")},
+		},
+	}}}
 	m := &snapshot.Metadata{Job: "job", Lineage: j.a.Lineage, Attempt: j.a.Number, Ledger: j.a.LedgerID, ID: id, Kind: snapshot.Checkpoint, Operators: []snapshot.Operator{source, sink}}
 	m.Home = cmp.Or(j.home, j.blobs.String())
 	for _, d := range deletes {

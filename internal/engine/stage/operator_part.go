@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -13,31 +12,11 @@ import (
 // Part is the part of a snapshot that one operator of a subtask contributes.
 type Part struct {
 	Operator string
-	Lists    []snapshot.ListState
-	Splits   [][]byte
-	// EventTime is as in snapshot.Subtask.
-	EventTime *splittime.Saved
+	snapshot.Unkeyed
 	// Committables are those that a sink has prepared at this barrier.
 	Committables [][]byte
-	Watermark    *int64
-	// MaxEventTime is as in snapshot.Subtask.
-	MaxEventTime *int64
-	// Interrupted is true if timers up to Watermark have yet to fire. Without a Watermark it marks a
-	// subtask that must not limit the watermark of a restore: it has reached the final watermark but
-	// has not ended, or it is an idle Asynchronous operator.
-	Interrupted bool
-	// Ended is true if all input precedes the barrier and has been processed.
-	Ended bool
-	// Loaded and LoadedOnce are as in snapshot.Subtask.
-	Loaded, LoadedOnce bool
 	// Table is as in snapshot.Operator. The task sets it.
 	Table snapshot.Table
-	// Waiting is as in snapshot.Subtask.
-	Waiting *int64
-	// Expiry is nil unless the operator has event-time windows.
-	Expiry *snapshot.Expiry
-	// Published is nil unless the operator is a sink.
-	Published *snapshot.Published
 	// Keyed is the keyed state, nil if the operator has none.
 	Keyed KeyedPart
 	// SplitFormat and CommittableFormat are the formats of Splits and Committables, or nil.

@@ -7,8 +7,10 @@ import (
 )
 
 func TestAdvanceResumesUpToTheMinimumWatermark(t *testing.T) {
-	ahead := snapshot.Subtask{Watermark: new(int64(100)), Interrupted: true}
-	op := &snapshot.Operator{Subtasks: []snapshot.Subtask{ahead, {Watermark: new(int64(10))}}}
+	ahead := snapshot.Subtask{Unkeyed: snapshot.Unkeyed{Watermark: new(int64(100)), Interrupted: true}}
+	op := &snapshot.Operator{Subtasks: []snapshot.Subtask{ahead, {
+		Unkeyed: snapshot.Unkeyed{Watermark: new(int64(10))},
+	}}}
 	if !interrupted(op) || *lowestWatermark(op) != 10 {
 		t.Errorf("resumed: %t, to %d; want true and 10", interrupted(op), *lowestWatermark(op))
 	}

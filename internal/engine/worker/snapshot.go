@@ -243,13 +243,8 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 	op := snapshot.Operator{
 		ID: p.Operator, Kind: node.Kind, Revision: node.Revision, Parallelism: s.stage.Parallelism,
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
-		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
+		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Unkeyed: p.Unkeyed}},
 	}
-	op.Subtasks[0].MaxEventTime = p.MaxEventTime
-	op.Subtasks[0].Waiting = p.Waiting
-	op.Subtasks[0].Loaded = p.Loaded
-	op.Subtasks[0].LoadedOnce = p.LoadedOnce
-	op.Subtasks[0].EventTime = p.EventTime
 	if node.Rows != graph.NoRows || node.ReloadsTables {
 		op.Table = new(p.Table)
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -23,7 +24,7 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	if o.highest > own.Watermark {
 		saved.Highest = new(o.highest)
 	}
-	return stage.Part{EventTime: &saved}, nil
+	return stage.Part{Unkeyed: snapshot.Unkeyed{EventTime: &saved}}, nil
 }
 
 // latestRestorable returns the highest watermark that survives a restore. The clock of a harness begins in 1970, so it

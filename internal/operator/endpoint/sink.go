@@ -134,7 +134,7 @@ func (o *sinkOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, o.Fail(err)
 	}
 	o.LeaveUserCode()
-	p := stage.Part{Published: new(o.times.Published), Committables: committables}
+	p := stage.Part{Committables: committables, Unkeyed: snapshot.Unkeyed{Published: new(o.times.Published)}}
 	// Even without committables, the format identifies an exactly-once sink.
 	if len(committables) > 0 || o.sink.Delivery() == connector.ExactlyOnce {
 		p.CommittableFormat = new(o.sink.CommittableFormat())

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -41,7 +42,7 @@ func (o *unkeyedOp) Close() error                         { return o.f.close() }
 
 func (o *unkeyedOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	lists, err := o.f.snapshotLists()
-	part := stage.Part{Lists: lists}
+	part := stage.Part{Unkeyed: snapshot.Unkeyed{Lists: lists}}
 	o.StoreVisibleWatermark(&part)
 	return part, err
 }

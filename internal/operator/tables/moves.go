@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -192,5 +193,5 @@ func (o *resultsOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, o.Fail(err)
 	}
 	o.moves = newMoves(o.Result.Key) // A load may have left it large.
-	return stage.Part{Lists: lists}, nil
+	return stage.Part{Unkeyed: snapshot.Unkeyed{Lists: lists}}, nil
 }

@@ -34,7 +34,7 @@ func TestSharesOfListFiles(t *testing.T) {
 				}
 				stored, whole = append(stored, []ListState{a, a, b}[r.IntN(3)]), append(whole, b)
 			}
-			op.Subtasks, inline = append(op.Subtasks, Subtask{Lists: stored}), append(inline, whole)
+			op.Subtasks, inline = append(op.Subtasks, Subtask{Unkeyed: Unkeyed{Lists: stored}}), append(inline, whole)
 		}
 		want := Redistribute(inline, 1+r.IntN(16))
 		for i, shares := range op.ListShares(len(want)) {
@@ -78,7 +78,9 @@ func TestListWriterWritesOnlyNewContent(t *testing.T) {
 				uploads.Complete(id)
 			}
 			written += len(up.written)
-			m := Metadata{Operators: []Operator{{Subtasks: []Subtask{{Lists: lists}}}}, Files: up.Files()}
+			m := Metadata{Operators: []Operator{{Subtasks: []Subtask{{
+				Unkeyed: Unkeyed{Lists: lists},
+			}}}}, Files: up.Files()}
 			check(t, m.check())
 			check(t, m.LoadLists(t.Context(), blobs, up.dir))
 			if !slices.EqualFunc(lists[0].Items, step.items[s], bytes.Equal) || step.savepoint && m.SharedBytes() > 0 {
@@ -100,7 +102,7 @@ func TestInvalidReferencesToListFiles(t *testing.T) {
 		{Files: []ListFile{{"list", 2}}}, {Files: []ListFile{{"list", 5}}},
 		{Files: []ListFile{{"list", 1}}, Items: [][]byte{{}}},
 	} {
-		m := Metadata{Operators: []Operator{{Subtasks: []Subtask{{Lists: []ListState{l}}}}}}
+		m := Metadata{Operators: []Operator{{Subtasks: []Subtask{{Unkeyed: Unkeyed{Lists: []ListState{l}}}}}}}
 		m.Files = []File{f, {Name: "data", Size: 9}}
 		err := m.check()
 		if err == nil {
@@ -114,7 +116,9 @@ func TestInvalidReferencesToListFiles(t *testing.T) {
 
 func TestEqualByteFieldsShareTheirBytes(t *testing.T) {
 	blobs, a, b := mem.New(), make([]byte, maxInline+1), make([]byte, maxInline+2)
-	m := &Metadata{Operators: []Operator{{Subtasks: []Subtask{{Lists: []ListState{{Items: [][]byte{a, b, a, b}}}}}}}}
+	m := &Metadata{Operators: []Operator{{Subtasks: []Subtask{{
+		Unkeyed: Unkeyed{Lists: []ListState{{Items: [][]byte{a, b, a, b}}}},
+	}}}}}
 	check(t, Store(t.Context(), blobs, "s", m))
 	got, err := Load(t.Context(), blobs, "s")
 	check(t, err)

@@ -184,6 +184,12 @@ type Subtask struct {
 	Deltas []string `json:"increments,omitempty"`
 	// Native is the keyed state in a backend's own format. It is used instead of File.
 	Native *Native `json:"native,omitempty"`
+	Unkeyed
+}
+
+// Unkeyed is what a subtask stores besides its keyed state. An operator fills it at the barrier, and it goes into the
+// metadata unchanged. In JSON, its members are those of the Subtask.
+type Unkeyed struct {
 	// Lists holds the subtask's operator (non-keyed) state.
 	Lists []ListState `json:"lists,omitempty"`
 	// Splits holds the encoded splits of a source reader.
@@ -197,7 +203,9 @@ type Subtask struct {
 	// MaxEventTime is the highest event time that a keyed subtask has received or restored. It is
 	// math.MinInt64 if there is none, and nil if it is unknown.
 	MaxEventTime *int64 `json:"max_event_time,omitempty"`
-	// Interrupted is true if timers up to Watermark had yet to fire.
+	// Interrupted is true if timers up to Watermark had yet to fire. Without a Watermark it marks a subtask that must
+	// not limit the watermark of a restore: it had reached the final watermark but had not ended, or it is an idle
+	// asynchronous operator.
 	Interrupted bool `json:"interrupted,omitempty"`
 	// Ended is true if the subtask's input had ended and was fully processed.
 	Ended bool `json:"ended,omitempty"`

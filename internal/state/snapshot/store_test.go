@@ -34,10 +34,16 @@ func sampleMetadata(large int) *Metadata {
 		Operators: []Operator{{
 			ID: "clicks", Kind: "source", Parallelism: 2, SplitFormat: bytesFormat, EnumeratorFormat: bytesFormat,
 			Enumerator: []byte("known splits"),
-			Subtasks:   []Subtask{{Index: 0, Splits: [][]byte{[]byte("s0"), big, {}}, Watermark: &watermark}, {Index: 1}},
+			Subtasks: []Subtask{{Index: 0,
+				Unkeyed: Unkeyed{Splits: [][]byte{[]byte("s0"), big, {}}, Watermark: &watermark},
+			}, {Index: 1}},
 		}, {
 			ID: "dedupe", Kind: "process", Parallelism: 1, MaxParallelism: 128, States: []State{countState, recordState},
-			Subtasks: []Subtask{{Index: 0, File: Name("dedupe", 0, 3), Lists: []ListState{{Name: "buffer", Format: *bytesFormat, Items: [][]byte{[]byte("e1")}}}}},
+			Subtasks: []Subtask{{Index: 0, File: Name("dedupe", 0, 3),
+				Unkeyed: Unkeyed{
+					Lists: []ListState{{Name: "buffer", Format: *bytesFormat, Items: [][]byte{[]byte("e1")}}},
+				},
+			}},
 		}, {
 			ID: "rows", Kind: "sink", Parallelism: 1, CommittableFormat: bytesFormat, Subtasks: []Subtask{{}},
 			Committables: []Committable{{Checkpoint: 6, Subtask: 0, Data: []byte("t6")}, {Checkpoint: 7, Subtask: 0, Data: big}},
