@@ -180,8 +180,41 @@ func (h *host) end(t *testing.T) {
 	}
 }
 
-// The model of package operators checks a matcher that uses lists alone. This test extends that to groups, runs and
-// pruning, with inputs that are too long for the model.
+// TestPatternsAgainstModel of package operators adds restores and several keys, but can afford fewer patterns.
+func TestMatcherEqualsTheModel(t *testing.T) {
+	for seed := range *seeds {
+		r := rand.New(rand.NewPCG(seed, 2))
+		p, timeouts := patterntest.Random(r), r.IntN(2) == 0
+		h := newHost(t, p.Build(), timeouts)
+		h.Tuning = matcher.Tuning{ShortList: r.IntN(3) * r.IntN(4), Passes: r.Int32N(4), ShortRun: 1 + r.Int32N(2)}
+		var records []patterntest.TimedEvent
+		for e := (timed{at: 1}); e.ID < 20 && h.entries() < 200; e.ID++ {
+			e.Kind, e.Value, e.at = r.IntN(patterntest.Kinds), r.IntN(8), e.at+r.Int64N(3)
+			h.push(e)
+			records = append(records, patterntest.TimedEvent{Event: e.event, At: e.at})
+		}
+		h.end(t)
+		var matches, timedOut []string
+		for _, result := range h.results {
+			if text, ok := strings.CutPrefix(result, "timed out: "); ok {
+				timedOut = append(timedOut, text)
+			} else {
+				matches = append(matches, result)
+			}
+		}
+		// The host gives the largest time to the matches that are held until the end.
+		wantMatches, wantTimedOut := patterntest.ExpectedMatches(p, records, math.MaxInt64-1)
+		equal(t, "matches", matches, wantMatches...)
+		if timeouts {
+			equal(t, "timed out", slices.Sorted(slices.Values(timedOut)), slices.Sorted(slices.Values(wantTimedOut))...)
+		}
+		if t.Failed() {
+			t.Fatalf("seed %d: %+v on %v", seed, p, records)
+		}
+	}
+}
+
+// This test checks groups, runs and pruning with inputs that are too long for the model.
 func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 	for seed := range *seeds {
 		r := rand.New(rand.NewPCG(seed, 1))

@@ -106,3 +106,23 @@ func TestDescription(t *testing.T) {
 	equal(t, "description", []string{p.String()}, `Begin("a").AtLeast(1).Consecutive().Greedy().Until().NotNext("b").NotFollowedBy("c").`+
 		`FollowedByAny("d").Between(1, 3).Optional().Combinations().FollowedBy("e").Within(1m0s).SkipToLast("d")`)
 }
+
+// The step "errors" accepts the records b and x, and x ends it.
+func TestUntilEndsTheReservationOfAnEmptyGreedyStep(t *testing.T) {
+	a, isError := pattern.Begin("a", isA), func(e event) bool { return isB(e) || e.Kind == 3 }
+	for _, c := range []struct {
+		start pattern.Pattern[event]
+		want  string
+	}{
+		{a.Next("errors", isError), "a1 c4"},
+		{a.FollowedBy("errors", isError), "a1 c4"},
+		{a.FollowedByAny("errors", isError), "a1 errors3 c4, a1 c4"},
+	} {
+		p := c.start.AtLeast(0).Greedy().Until(func(e event) bool { return e.Kind == 3 }).FollowedBy("c", isC)
+		h := patterntest.NewHarness(t, p, false)
+		h.PushKinds(1, "axbc")
+		h.Watermark(at(2))
+		h.Rescale(2).End()
+		equal(t, p.String(), []string{strings.Join(h.Take(), ", ")}, c.want)
+	}
+}

@@ -66,10 +66,24 @@ func (m *patternModel) ends(captures []capture, step, record int) bool {
 	return s.Until.Has(m.records[record].Event) && len(m.earlier(captures)(s.Name)) >= s.UntilAfter
 }
 
+// hasEnded reports whether a record after the captures, up to the given one, ends a step.
+func (m *patternModel) hasEnded(captures []capture, step, record int) bool {
+	from := record
+	if len(captures) > 0 {
+		from = captures[len(captures)-1].record + 1
+	}
+	for k := from; k <= record; k++ {
+		if m.ends(captures, step, k) {
+			return true
+		}
+	}
+	return false
+}
+
 // reserved reports whether a greedy step in [from, to) keeps a record from the steps after it.
 func (m *patternModel) reserved(captures []capture, from, to, record int) bool {
 	for g := from; g < to; g++ {
-		if s := m.Steps[g]; s.Greedy && s.Varies() && m.satisfies(captures, g, record) && !m.ends(captures, g, record) {
+		if s := m.Steps[g]; s.Greedy && s.Varies() && m.satisfies(captures, g, record) && !m.hasEnded(captures, g, record) {
 			return true
 		}
 	}

@@ -206,6 +206,9 @@ func (b Builder) Until(method string, until, untilWhere any, isNil bool) Builder
 
 func (s *Step) hasUntil() bool { return s.Until != nil || s.UntilWhere != nil }
 
+// reserves reports whether the step is greedy and has a choice of how many records to capture.
+func (s *Step) reserves() bool { return s.Greedy && s.Min < s.Max }
+
 // readsCaptures reports whether a condition of the step can differ between partial matches.
 func (s *Step) readsCaptures() bool { return len(s.Where) > 0 || s.UntilWhere != nil }
 

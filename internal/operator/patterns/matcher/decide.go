@@ -34,11 +34,14 @@ func (m *Matcher) decide(p *Partial, earlier Chain) (e effect) {
 		p.Waiting &= own
 		e.survives = false
 	}
-	e.waiting, e.captures = m.offer(p, after.steps, earlier)
+	e.waiting, e.captures = m.offer(p, after, earlier)
 	if e.waiting&endBit != 0 && !after.endsByTimeout {
 		e.waiting, e.completes = e.waiting&^endBit, e.survives
 	}
 	e.waiting &^= e.captures & m.prunes.alternatives
+	if e.waiting != 0 { // Marks alone keep no partial match alive.
+		e.waiting |= p.Waiting & after.marks
+	}
 	if p.Waiting&own == 0 {
 		return e
 	}
@@ -54,27 +57,21 @@ func (m *Matcher) decide(p *Partial, earlier Chain) (e effect) {
 	return e
 }
 
-// offer offers the current record to those of steps for which p waits, as their first record. It
+// offer offers the current record to the successors for which p waits, as their first record. It
 // returns the steps that keep waiting and those that capture the record.
-func (m *Matcher) offer(p *Partial, steps uint64, earlier Chain) (waiting, captures uint64) {
-	for rest := steps &^ endBit; rest != 0 && rest&p.Waiting != 0; rest &= rest - 1 {
+func (m *Matcher) offer(p *Partial, to *successors, earlier Chain) (waiting, captures uint64) {
+	if len(to.reservations) > 0 {
+		p.Waiting = m.reserve(p.Waiting, to.reservations, earlier)
+	}
+	for rest := p.Waiting & to.steps &^ endBit; rest != 0; rest &= rest - 1 {
 		step := bits.TrailingZeros64(rest)
 		bit := uint64(1) << step
-		if (p.Waiting|m.program.greedy)&bit == 0 {
-			continue
-		}
 		satisfied := m.satisfies(step, earlier)
-		takes := satisfied && !m.ends(step, earlier)
-		if p.Waiting&bit != 0 {
-			if takes {
-				captures |= bit
-			}
-			if keepsWaiting(m.program.Steps[step].Link, satisfied) {
-				waiting |= bit
-			}
+		if satisfied && !m.ends(step, earlier) {
+			captures |= bit
 		}
-		if takes && m.program.greedy&bit != 0 {
-			return waiting, captures // No later step may capture or skip the record.
+		if keepsWaiting(m.program.Steps[step].Link, satisfied) {
+			waiting |= bit
 		}
 	}
 	return waiting | p.Waiting&endBit, captures

@@ -99,7 +99,7 @@ func (m *Matcher) deadline(first RecordID) int64 {
 
 // CanEmit reports whether Expire(now), followed by Accept for one record, may pass a result to the host.
 func (m *Matcher) CanEmit(now int64) bool {
-	waiting := m.program.first
+	waiting := m.program.first.steps
 	for i := range m.Partials {
 		waiting |= m.Partials[i].Waiting
 	}
@@ -122,7 +122,7 @@ func (m *Matcher) ExpiresSilently() bool {
 // CanBegin reports whether a step may capture the host's current record as the first of a match. Otherwise Accept
 // would do nothing for a key without progress. CanBegin evaluates only conditions that Accept would evaluate.
 func (m *Matcher) CanBegin() bool {
-	for steps := m.program.first &^ endBit; steps != 0; steps &= steps - 1 {
+	for steps := m.program.first.steps &^ endBit; steps != 0; steps &= steps - 1 {
 		if m.host.Is(bits.TrailingZeros64(steps)) {
 			return true
 		}
@@ -204,8 +204,8 @@ func (m *Matcher) Accept(id RecordID) {
 		m.advance(&old[i])
 	}
 	m.spare = old
-	start := Partial{First: id, Waiting: m.program.first, Step: -1}
-	for _, steps := m.offer(&start, m.program.first, Chain{matcher: m}); steps != 0; steps &= steps - 1 {
+	start := Partial{First: id, Waiting: m.program.first.steps, Step: -1}
+	for _, steps := m.offer(&start, &m.program.first, Chain{matcher: m}); steps != 0; steps &= steps - 1 {
 		m.capture(&start, bits.TrailingZeros64(steps), true)
 	}
 	if m.uses > 0 {

@@ -20,8 +20,8 @@ type Program struct {
 
 	skip   SkipKind
 	skipTo int
-	// first is the set of steps that can capture the first record of a match.
-	first uint64
+	// first has the steps that can capture the first record of a match.
+	first successors
 	// after is indexed by step. It is zero for a negated step.
 	after []successors
 	// greedy is the set of the greedy steps that have a choice of how many records to capture.
@@ -39,6 +39,10 @@ type successors struct {
 	// endsByTimeout is true if the pattern ends with these negated steps, and the last of them is a
 	// NotFollowedBy. The match is then complete when its time limit has passed.
 	endsByTimeout bool
+	// reservations has an element for each optional greedy step of steps, in the order in which a match passes them.
+	reservations []reservation
+	// marks holds the marks of the reservations.
+	marks uint64
 }
 
 // endsAtOnce reports whether the captures so far are a match, whatever follows.
@@ -52,16 +56,21 @@ func Compile(b Builder) (*Program, []error) {
 		return nil, errs
 	}
 	p := &Program{Steps: b.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(b.steps))}
-	p.skipTo, p.first = p.StepNamed(b.skipTo), successorsOf(b.steps, -1).steps
+	p.skipTo = p.StepNamed(b.skipTo)
+	p.first = successorsOf(b.steps, -1)
 	p.final = endBit
 	for i, s := range b.steps {
 		if !s.Link.negated() {
 			p.after[i] = successorsOf(b.steps, i)
 		}
+		if !p.after[i].assignMarks(p.Steps, i) {
+			return nil, []error{fmt.Errorf("too many optional steps follow the step %q: together they may count %d, and "+
+				"each with both Greedy and Until counts twice; make one of them required", s.Name, MaxSteps-1)}
+		}
 		if p.after[i].endsAtOnce() {
 			p.final |= 1 << i
 		}
-		if s.Greedy && s.Min < s.Max {
+		if s.reserves() {
 			p.greedy |= 1 << i
 		}
 	}
@@ -88,15 +97,26 @@ func successorsOf(steps []Step, i int) (s successors) {
 		case NotFollowedBy:
 			s.notFollowedBy |= 1 << j
 		default:
-			s.steps |= 1 << j
+			s.add(1 << j)
 			if !steps[j].Optional {
 				return s
+			}
+			if steps[j].reserves() {
+				s.reservations = append(s.reservations, reservation{step: j})
 			}
 		}
 	}
 	s.endsByTimeout = s.steps == 0 && s.notFollowedBy != 0
-	s.steps |= endBit
+	s.add(endBit)
 	return s
+}
+
+// add adds a successor that is behind all reservations so far.
+func (s *successors) add(bit uint64) {
+	s.steps |= bit
+	for i := range s.reservations {
+		s.reservations[i].behind |= bit
+	}
 }
 
 // check returns the mistakes that concern more than one call of the builder.

@@ -68,7 +68,7 @@ type Partial struct {
 	First RecordID
 	Last  CaptureID
 	// Waiting is the set of the steps that may capture next. It includes endBit if only a negated
-	// step keeps the match from being complete.
+	// step keeps the match from being complete, and the marks of the reservations that have ended.
 	Waiting uint64
 	// Step has captured the last Count records.
 	Count int32

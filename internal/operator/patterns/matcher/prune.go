@@ -25,7 +25,10 @@ func pruningOf(p *Program) (rules pruning) {
 	relaxed := true
 	for i, s := range slices.Backward(p.Steps) {
 		bit := uint64(1) << i
-		if (single || p.skip == SkipToLast && p.skipTo == i) && p.after[i].notNext == 0 {
+		longerWins := single || (p.skip == SkipToLast && p.skipTo == i)
+		// A longer repetition meets another next record, and the reservations that Until had ended apply to it again.
+		longerLasts := p.after[i].notNext == 0 && p.after[i].marks == 0
+		if longerWins && longerLasts {
 			rules.shorter |= bit
 		}
 		if s.readsCaptures() {
@@ -51,7 +54,7 @@ func (p *Program) onePerFirstRecord() bool {
 		return p.skip != NoSkip
 	}
 	s := &p.Steps[p.skipTo]
-	return !s.Optional && (p.first&(1<<p.skipTo) == 0 || p.skip == SkipToLast && s.Min > 1)
+	return !s.Optional && (p.first.steps&(1<<p.skipTo) == 0 || p.skip == SkipToLast && s.Min > 1)
 }
 
 // pruneDuplicates applies pruning.duplicates to m.Partials.

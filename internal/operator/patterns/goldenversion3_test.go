@@ -1,0 +1,34 @@
+//go:build long && !race
+
+package patterns_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/goldenjob"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/stream"
+)
+
+// resumeGolden checks the savepoints of a pattern, which were taken between two inputs of the key 7.
+func resumeGolden(t *testing.T, name string, p pattern.Pattern[event], before, after string) {
+	goldenjob.Resume(t, "testdata/golden/v3-"+name, func(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
+		var items []jobtest.Item[event]
+		for i, kind := range before + after {
+			id := i + 1
+			items = append(items, jobtest.R(event{Key: 7, ID: id, Kind: strings.IndexRune(patterntest.Letters, kind)}, int64(id)))
+			if id == len(before) {
+				items = append(items, jobtest.WM[event](int64(id)), jobtest.Hold[event](gate))
+			}
+		}
+		return patterntest.Matched(jobtest.Script(j, "in", items...), p)
+	})
+}
+
+func TestGoldenMarksResume(t *testing.T) {
+	p := pattern.Begin("a", isA).Next("b", isB).AtLeast(0).Greedy().Until(isX).FollowedBy("c", isC)
+	resumeGolden(t, "marks", p, "acaxa", "bc")
+}
