@@ -122,6 +122,17 @@ func (p Pattern[T]) Within(d time.Duration) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Within(d))
 }
 
+// BreakTies orders the records of a key that have the same event time. compare returns a negative
+// number if a comes first and a positive number if b does, as for slices.SortFunc. Records for which it
+// returns 0 keep their order of arrival, as all such records do by default. The order of arrival can
+// differ between runs if the records of a key come from several partitions.
+//
+// compare must be deterministic and safe for concurrent use, and must not modify the records. A job
+// with state can add, change or remove it.
+func (p Pattern[T]) BreakTies(compare func(a, b T) int) Pattern[T] {
+	return Pattern[T](matcher.Builder(p).BreakTies(compare, compare == nil))
+}
+
 // SkipToNext is the skip strategy by which a match discards the other matches that begin with the
 // same record.
 //
@@ -150,5 +161,5 @@ func (p Pattern[T]) SkipToLast(step string) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Skip(matcher.SkipToLast, step))
 }
 
-// String describes the pattern, except for its conditions.
+// String describes the pattern, except for its conditions and BreakTies.
 func (p Pattern[T]) String() string { return matcher.Builder(p).String() }

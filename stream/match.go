@@ -11,8 +11,8 @@ import (
 // The id identifies the partial matches in snapshots.
 //
 // Records wait for the watermark and are then matched in event-time order, and those with equal
-// times in order of arrival. A record at or before the watermark is late: it is dropped and counted,
-// or goes to LateTo. A record without an event time fails the job.
+// times in order of arrival, unless the pattern has BreakTies. A record at or before the watermark is
+// late: it is dropped and counted, or goes to LateTo. A record without an event time fails the job.
 //
 // A result has the event time at which its match became certain. That is the time of the last
 // record of the match, unless the pattern ends with a negated step or a skip strategy makes the match
@@ -22,8 +22,8 @@ import (
 // captured; see RecordCodec and MigrateRecords. Without Pattern.Within, a partial match can stay in
 // state indefinitely. See also TimedOutTo, ShedTo and MaxPartialMatches.
 //
-// A restore is refused if the pattern has changed in anything but its conditions and Within. Changed
-// conditions apply to the records that have not been matched yet, and Within to the stored partial matches.
+// A restore is refused if the pattern has changed in anything but its conditions, BreakTies and Within.
+// The first two apply to the records that have not been matched yet, and Within to the stored partial matches.
 func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern[T],
 	emit func(key K, m pattern.Match[T]) Out, opts ...Option) Stream[Out] {
 	return Stream[Out](patterns.Add(begin(id, "match", opts, s.input()), p, emit))

@@ -65,6 +65,8 @@ func TestInvalidPatternsAreBuildErrors(t *testing.T) {
 		{a.Within(0), "Within(0s)"},
 		{a.Within(1500 * time.Microsecond), "whole milliseconds"},
 		{a.Within(time.Second).Within(time.Minute), "already has Within(1s)"},
+		{a.BreakTies(nil), "BreakTies: the function is nil"},
+		{a.BreakTies(patterntest.CompareEvents).BreakTies(patterntest.CompareEvents), "already has such a function"},
 		{a.SkipToFirst("b"), `SkipToFirst("b"): no step`},
 		{a.NotNext("b", isB).SkipToLast("b"), `SkipToLast("b"): no step`},
 		{a.SkipToNext().SkipPastLast(), "already has the skip strategy SkipToNext"},

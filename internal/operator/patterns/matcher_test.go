@@ -185,6 +185,7 @@ func TestMatcherEqualsTheModel(t *testing.T) {
 	for seed := range *seeds {
 		r := rand.New(rand.NewPCG(seed, 2))
 		p, timeouts := patterntest.Random(r), r.IntN(2) == 0
+		p.BreakTies = false // The operator sorts the records.
 		h := newHost(t, p.Build(), timeouts)
 		h.Tuning = matcher.Tuning{ShortList: r.IntN(3) * r.IntN(4), Passes: r.Int32N(4), ShortRun: 1 + r.Int32N(2)}
 		var records []patterntest.TimedEvent

@@ -162,36 +162,18 @@ func (o *matchOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	return nil
 }
 
-// hasTie reports whether the first two records have the same time.
-func hasTie(waiting *timeline.Timeline) bool {
-	if waiting.Len() < 2 {
-		return false
-	}
-	first := waiting.First().Time
-	return waiting.Next().Time == first
-}
-
 // matchAt ends the partial matches whose deadline has come, and matches the stored records of a time.
 func (o *matchOp) matchAt(at int64) {
-	m, waiting := o.matcher, o.waiting
 	o.expire(at)
-	for id, it := (matcher.RecordID{Time: at}), waiting.First(); it != nil && it.Time == at; it = waiting.First() {
-		v, err := waiting.Get(it)
-		o.check(err)
-		if o.err != nil {
-			break
-		}
-		o.accept(v, id)
-		waiting.RemoveFirst()
-		id.Index++
-		if id.Index > math.MaxInt32 { // The next id would not fit a matcher.CaptureID.
-			o.check(fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(at)))
-		}
+	if o.spec.program.Compare != nil && hasTie(o.waiting.Timeline) {
+		o.matchSorted(at)
+	} else {
+		o.matchAsArrived(at)
 	}
 	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
-		o.expired.Defer(m.Expire(at), nil)
+		o.expired.Defer(o.matcher.Expire(at), nil)
 		o.resultTime = o.sent + 1
-		m.Finish()
+		o.matcher.Finish()
 	}
 }
 

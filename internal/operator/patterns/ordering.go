@@ -260,9 +260,12 @@ func (o *matchOp) choose(chunk []item) ([]item, error) {
 	o.Contains(o.keys.Keys, o.keys.Hashes, o.found)
 	o.chosen = o.chosen[:0]
 	clear(o.started[:])
+	sortsTies := o.spec.program.Compare != nil
 	for i, it := range chunk {
 		word, bit := &o.started[it.hash/64%uint32(len(o.started))], uint64(1)<<(it.hash%64)
-		if it.Note != cannotBegin {
+		// A record that has arrived later may be matched first, and begin a match that this one continues.
+		mayBeOvertaken := sortsTies && i+1 < len(chunk) && it.ties(chunk[i+1])
+		if it.Note != cannotBegin || mayBeOvertaken {
 			*word |= bit
 		}
 		if o.found[i] || *word&bit != 0 {

@@ -21,6 +21,8 @@ type records interface {
 	// is and where evaluate a condition of a matcher.Step for the current record.
 	is(condition any) bool
 	where(condition any, earlier matcher.Chain) bool
+	// compare calls the Compare of a matcher.Program.
+	compare(function any, a, b erased.Ref) int
 	// read returns the pattern.Match of a chain, which is valid until the next call. It returns nil if any
 	// state has failed.
 	read(c matcher.Chain) erased.Ref
@@ -72,6 +74,10 @@ func (r *typedRecords[T]) is(condition any) bool {
 
 func (r *typedRecords[T]) where(condition any, earlier matcher.Chain) bool {
 	return condition.(func(T, pattern.Captures[T]) bool)(*erased.As[T](r.op.current), pattern.Captures[T](earlier))
+}
+
+func (r *typedRecords[T]) compare(function any, a, b erased.Ref) int {
+	return function.(func(a, b T) int)(*erased.As[T](a), *erased.As[T](b))
 }
 
 func (r *typedRecords[T]) read(c matcher.Chain) erased.Ref {

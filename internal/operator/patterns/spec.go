@@ -47,8 +47,16 @@ func Add[K comparable, T, Out any](c *declare.Call, p pattern.Pattern[T], emit f
 	}
 	c.Require(emit != nil, "emit")
 	c.CheckStorable(0, s.stored.Type)
-	// Every record meets the first condition, but only after the partial matches may have captured it.
-	c.AddCheck(0, func(v erased.Ref) error { s.program.Steps[0].Is.(func(T) bool)(*erased.As[T](v)); return nil })
+	c.AddCheck(0, func(v erased.Ref) error {
+		record := erased.As[T](v)
+		// Every record meets the first condition, but only after the partial matches may have captured it.
+		s.program.Steps[0].Is.(func(T) bool)(*record)
+		// A comparison of two records that fails does not tell which of them is bad.
+		if compare, ok := s.program.Compare.(func(a, b T) int); ok {
+			compare(*record, *record)
+		}
+		return nil
+	})
 	return s.add(c, matcher.Builder(p), erased.Of[Out](), reflect.TypeFor[pattern.Match[T]]())
 }
 

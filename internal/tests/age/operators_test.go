@@ -113,6 +113,8 @@ func match(key func(record) string, p pattern.Pattern[record]) query {
 	}
 }
 
+func byNumber(a, b record) int { return int(a.N - b.N) }
+
 func dedupe(ttl time.Duration, opts ...stream.Option) query {
 	return func(in records) records { return stream.Dedupe(stream.KeyBy(in, byRecord), "op", ttl, opts...) }
 }
@@ -171,6 +173,7 @@ func otherFeatures() []feature {
 			result := func(_ string, top []record) record { return top[0] }
 			return stream.RunningTop(stream.KeyBy(in, byPair), "op", 2, record.number, result, forget)
 		}),
+		operator("pattern that breaks ties", match(byPair, start.FollowedBy("end", record.odd).BreakTies(byNumber))),
 		operator("pattern of an absence", match(byRecord, start.NotFollowedBy("end", record.deleted))),
 	})...)
 }

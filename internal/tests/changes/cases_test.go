@@ -3,6 +3,7 @@
 package changes
 
 import (
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/agg"
@@ -278,6 +279,7 @@ func joinChanges() map[string][]change {
 func sequenceChanges() map[string][]change {
 	within := func(d time.Duration) job { return match(aThenB.Within(d).SkipToLast("b")) }
 	quiet := func(d time.Duration) job { return match(aThenB.NotFollowedBy("c", isB).Within(d)) }
+	aFirst := func(a, b event) int { return strings.Compare(a.String(), b.String()) }
 	inEventTime := func(ttl time.Duration) job { return dedupe(ttl, stream.DedupeInEventTime()) }
 	return map[string][]change{
 		"`Within`": {
@@ -287,6 +289,10 @@ func sequenceChanges() map[string][]change {
 			{quiet(90 * ms), quiet(10 * ms), "a1 a15 a19 b20 w26 | w30", "a15-b20@27 a19-b20@29", from(31)},
 		},
 		"The conditions of a pattern": {{match(aThenB), match(pattern.Begin("a", isB).FollowedBy("b", isA)), "a1 w1 | a2 w2", "a1-a2@2", ""}},
+		"`BreakTies` is added, changed or removed": {
+			{match(aThenB), match(aThenB.BreakTies(aFirst)), "a1 w1 b2 | a2 w2", "a1-b2@2 a2-b2@2", ""},
+			{match(aThenB.BreakTies(aFirst)), match(aThenB), "a1 w1 b2 | a2 w2", "a1-b2@2", ""},
+		},
 		"The steps or the skip strategy of a pattern": {
 			refused(match(aThenB), match(aThenB.Times(2)), rebuild),
 			refused(within(ms), match(aThenB.Within(ms)), rebuild),

@@ -213,11 +213,19 @@ func (m *patternModel) resume(s sequence) int {
 	return 0
 }
 
+// Compare is the order in which the records of a key are matched, if they are sorted stably.
+func (p Pattern) Compare(a, b TimedEvent) int {
+	if p.BreakTies && a.At == b.At {
+		return CompareEvents(a.Event, b.Event)
+	}
+	return cmp.Compare(a.At, b.At)
+}
+
 // ExpectedMatches returns the results for the records of a key that are not late, in order of arrival.
 // watermark is the last before the end of the input.
 func ExpectedMatches(p Pattern, records []TimedEvent, watermark int64) (matches, timedOut []string) {
 	m := &patternModel{Pattern: p, records: records}
-	slices.SortStableFunc(records, func(a, b TimedEvent) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(records, p.Compare)
 	moments := []moment{never}
 	_, first := m.following(-1)
 	for k, r := range records {

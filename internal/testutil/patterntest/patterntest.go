@@ -73,7 +73,12 @@ type Pattern struct {
 	Steps        []Step
 	Within       int64
 	Skip, SkipTo string
+	// If BreakTies is true, CompareEvents orders the records with equal times.
+	BreakTies bool
 }
+
+// CompareEvents orders records by kind. It leaves many ties to the order of arrival.
+func CompareEvents(a, b Event) int { return a.Kind - b.Kind }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
@@ -119,6 +124,7 @@ func Random(r *rand.Rand) Pattern {
 			p.SkipTo = pick(r, positive...)
 		}
 	}
+	p.BreakTies = r.IntN(4) == 0
 	return p
 }
 
@@ -152,6 +158,9 @@ func BuildFor[T any](p Pattern, event func(T) Event) pattern.Pattern[T] {
 	}
 	if p.Within > 0 {
 		b = b.Within(time.Duration(p.Within) * time.Millisecond)
+	}
+	if p.BreakTies {
+		b = b.BreakTies(func(x, y T) int { return CompareEvents(event(x), event(y)) })
 	}
 	switch p.Skip {
 	case "SkipToNext":

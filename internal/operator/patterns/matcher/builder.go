@@ -73,7 +73,9 @@ type Builder struct {
 	within time.Duration
 	skip   SkipKind
 	skipTo string
-	errs   []error
+	// compare is the function that orders records with equal times, or nil.
+	compare any
+	errs    []error
 }
 
 func (b Builder) failf(format string, args ...any) Builder {
@@ -230,5 +232,17 @@ func (b Builder) Skip(kind SkipKind, step string) Builder {
 		return b.failf("%v: the pattern already has the skip strategy %v", kind, b.skip)
 	}
 	b.skip, b.skipTo = kind, step
+	return b
+}
+
+// BreakTies sets the function that orders records with equal times. isNil is true if it is a nil function.
+func (b Builder) BreakTies(compare any, isNil bool) Builder {
+	switch {
+	case isNil:
+		return b.failf("BreakTies: the function is nil")
+	case b.compare != nil:
+		return b.failf("BreakTies: the pattern already has such a function; combine both with cmp.Or")
+	}
+	b.compare = compare
 	return b
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// String describes the pattern, except for its conditions, as the calls that build it. Snapshots
-// store the text and compare it on restore, so the text of a pattern must never change.
+// String describes the pattern, except for its conditions and BreakTies, as the calls that build it.
+// Snapshots store the text and compare it on restore, so the text of a pattern must never change.
 func (b Builder) String() string {
 	var calls []string
 	add := func(when bool, format string, args ...any) {

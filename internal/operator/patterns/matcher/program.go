@@ -17,6 +17,8 @@ type Program struct {
 	Steps []Step
 	// Within is the time limit in milliseconds, or 0 if there is none.
 	Within int64
+	// Compare is nil, or the function by which the caller of Accept orders records with equal times.
+	Compare any
 
 	skip   SkipKind
 	skipTo int
@@ -56,6 +58,7 @@ func Compile(b Builder) (*Program, []error) {
 		return nil, errs
 	}
 	p := &Program{Steps: b.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(b.steps))}
+	p.Compare = b.compare
 	p.skipTo = p.StepNamed(b.skipTo)
 	p.first = successorsOf(b.steps, -1)
 	p.final = endBit

@@ -7,7 +7,7 @@ import "cmp"
 // RecordID identifies a record of a key. Records are matched in the order of their ids.
 type RecordID struct {
 	// Time is the event time in milliseconds, and Index counts the key's records of that time in
-	// order of arrival.
+	// the order in which they are matched.
 	Time  int64
 	Index int64
 }

@@ -7,6 +7,8 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.cep.CEP;
+import org.apache.flink.cep.EventComparator;
+import org.apache.flink.cep.PatternStream;
 import org.apache.flink.cep.functions.PatternProcessFunction;
 import org.apache.flink.cep.functions.TimedOutPartialMatchHandler;
 import org.apache.flink.cep.nfa.aftermatch.AfterMatchSkipStrategy;
@@ -39,7 +41,9 @@ final class Patterns {
         if (spec.get("Within").asLong() > 0) {
             p.within(Duration.ofMillis(spec.get("Within").asLong()));
         }
-        return CEP.pattern(in, p).inEventTime().sideOutputLateData(Driver.LATE).process(new Describe(), Types.STRING);
+        EventComparator<Event> byKind = (a, b) -> a.kind - b.kind;
+        PatternStream<Event> matches = spec.get("BreakTies").asBoolean() ? CEP.pattern(in, p, byKind) : CEP.pattern(in, p);
+        return matches.inEventTime().sideOutputLateData(Driver.LATE).process(new Describe(), Types.STRING);
     }
 
     private static AfterMatchSkipStrategy skip(String strategy, String step) {
