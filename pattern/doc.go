@@ -7,8 +7,8 @@
 // A pattern is a list of named steps. [Begin], [Pattern.Next], [Pattern.FollowedBy] and
 // [Pattern.FollowedByAny] add a step that captures records. [Pattern.NotNext] and
 // [Pattern.NotFollowedBy] add a step that forbids records. Where, Optional, Times, Between, AtLeast,
-// OneOrMore, Consecutive, Combinations, Greedy and Until change the step before them. Within,
-// BreakTies and the skip strategies apply to the whole pattern.
+// OneOrMore, Consecutive, Combinations, Greedy, Until and StepWithin change the step before them.
+// Within, BreakTies and the skip strategies apply to the whole pattern.
 //
 // Every record can begin a match, and a record can be part of several matches. A skip strategy, such
 // as [Pattern.SkipPastLast], removes matches that overlap.

@@ -45,7 +45,7 @@ func (p Pattern[T]) NotNext(name string, is func(T) bool) Pattern[T] {
 
 // NotFollowedBy requires that no record satisfies is, from the first record of the preceding step
 // until the following step captures a record. It cannot follow an optional step. As the last step it
-// needs Within, and the match is complete when that time has passed.
+// needs StepWithin or Within, and the match is complete when the first of these limits has passed.
 func (p Pattern[T]) NotFollowedBy(name string, is func(T) bool) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Add(matcher.NotFollowedBy, name, is, is == nil))
 }
@@ -73,8 +73,8 @@ func (p Pattern[T]) Between(least, most int) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Repeat(fmt.Sprintf("Between(%d, %d)", least, most), least, most))
 }
 
-// AtLeast is Between without an upper bound. Limit it with Within, Until or Consecutive, or its
-// partial matches may never end.
+// AtLeast is Between without an upper bound. Limit it with Within, StepWithin, Until or Consecutive,
+// or its partial matches may never end.
 func (p Pattern[T]) AtLeast(n int) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Repeat(fmt.Sprintf("AtLeast(%d)", n), n, matcher.Unbounded))
 }
@@ -113,6 +113,18 @@ func (p Pattern[T]) Until(stop func(T) bool) Pattern[T] {
 // UntilWhere is Until with a condition that also sees the records captured so far.
 func (p Pattern[T]) UntilWhere(stop func(v T, earlier Captures[T]) bool) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Until("UntilWhere", nil, stop, stop == nil))
+}
+
+// StepWithin requires that each record of the last step is less than d after the previous record of the
+// match, in event time. That includes the records of a repetition. When d has passed, a partial match
+// stops waiting for the step. It times out if it waits for no other step, or at the limit of Within.
+// d must be a positive number of whole milliseconds. By default a step has no limit of its own.
+//
+// The first step of a pattern can have a limit only if it is repeated, and a negated step only if it ends
+// the pattern. NotFollowedBy then completes the match d after its last record, and NotNext needs a next
+// record within d.
+func (p Pattern[T]) StepWithin(d time.Duration) Pattern[T] {
+	return Pattern[T](matcher.Builder(p).StepWithin(d))
 }
 
 // Within requires that the last record of a match is less than d after the first, in event time. A

@@ -22,16 +22,16 @@ import (
 // captured; see RecordCodec and MigrateRecords. Without Pattern.Within, a partial match can stay in
 // state indefinitely. See also TimedOutTo, ShedTo and MaxPartialMatches.
 //
-// A restore is refused if the pattern has changed in anything but its conditions, BreakTies and Within.
-// The first two apply to the records that have not been matched yet, and Within to the stored partial matches.
+// A restore is refused if the pattern has changed in anything but its conditions, BreakTies and time limits.
+// The first two apply to the records that have not been matched yet, and the limits to the stored partial matches.
 func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern[T],
 	emit func(key K, m pattern.Match[T]) Out, opts ...Option) Stream[Out] {
 	return Stream[Out](patterns.Add(begin(id, "match", opts, s.input()), p, emit))
 }
 
 // TimedOutTo is an option of Match. It sends each partial match that reaches the limit of
-// Pattern.Within to a side output, with the time of that limit as its event time; read it with
-// SideOutput. By default such partial matches are discarded.
+// Pattern.Within, or the Pattern.StepWithin of the last step that it still waits for, to a side output.
+// Its event time is that of the limit; read it with SideOutput. By default such partial matches are discarded.
 func TimedOutTo[T any](tag Tag[pattern.Match[T]]) Option {
 	return matchSideOption("TimedOutTo", tag)
 }

@@ -5,6 +5,7 @@ package patterns_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -31,4 +32,11 @@ func resumeGolden(t *testing.T, name string, p pattern.Pattern[event], before, a
 func TestGoldenMarksResume(t *testing.T) {
 	p := pattern.Begin("a", isA).Next("b", isB).AtLeast(0).Greedy().Until(isX).FollowedBy("c", isC)
 	resumeGolden(t, "marks", p, "acaxa", "bc")
+}
+
+// At the savepoint, several groups of one phase are sorted by last record.
+func TestGoldenLimitsOfStepsResume(t *testing.T) {
+	p := pattern.Begin("a", isA).FollowedByAny("b", isB).StepWithin(40*time.Millisecond).
+		FollowedBy("c", isC).StepWithin(30 * time.Millisecond)
+	resumeGolden(t, "limits", p, "abcaa"+strings.Repeat("b", 25), strings.Repeat("x", 20)+"c")
 }

@@ -50,12 +50,16 @@ func expectLinear(t *testing.T, cases []growthCase) {
 	const n = 160
 	for _, c := range cases {
 		for _, within := range []int{n / 2, 10 * n} {
-			small, large := c.run(t, n, within), c.run(t, 10*n, 10*within)
-			if large.work() > 25*small.work() || large.peak > 16*small.peak {
-				t.Errorf("%v on %q within %d: ten times the records raise the work from %d to %d, and the entries from %d to %d",
-					c.pattern, c.input, within, small.work(), large.work(), small.peak, large.peak)
-			}
+			expectTenfold(t, c, within, c.run(t, n, within), c.run(t, 10*n, 10*within))
 		}
+	}
+}
+
+func expectTenfold(t *testing.T, c growthCase, within int, small, large *host) {
+	t.Helper()
+	if large.work() > 25*small.work() || large.peak > 16*small.peak {
+		t.Errorf("%v on %q within %d: ten times the records raise the work from %d to %d, and the entries from %d to %d",
+			c.pattern, c.input, within, small.work(), large.work(), small.peak, large.peak)
 	}
 }
 
@@ -99,6 +103,30 @@ func TestBurstsOnOneKeyTakeLinearWork(t *testing.T) {
 		{failures.Consecutive().Next("b", isB), "a* x", false},
 		{failures.Next("b", isB), "ax*", false},
 	})
+}
+
+func TestLimitsOfStepsOnOneKeyTakeLinearWork(t *testing.T) {
+	a := pattern.Begin("a", isA)
+	cases := func(n int) []growthCase {
+		long, short := time.Duration(n/2)*time.Millisecond, 2*time.Millisecond
+		return []growthCase{
+			{aThenB.StepWithin(long), "a*", true},
+			{aThenB.FollowedBy("c", isC).StepWithin(long), "ab* x* c", true},
+			{aThenB.FollowedBy("c", isC).StepWithin(long).SkipPastLast(), "a* b x* c", false},
+			{aThenB.Optional().StepWithin(long/2).FollowedBy("c", isC).StepWithin(long), "ax*", true},
+			{a.Next("b", isB).Optional().FollowedBy("c", isC).StepWithin(long), "ax*", true},
+			{a.FollowedByAny("b", isB).FollowedBy("c", isC).StepWithin(long), "aaa b* x*", true},
+			{a.NotFollowedBy("b", isB).StepWithin(long), "ax*", true},
+			{failures.Greedy().FollowedBy("b", isB).StepWithin(short), "axx*", false},
+			{failures.Greedy().StepWithin(long).NotFollowedBy("end", never).StepWithin(long).SkipPastLast(), "a* x*", false},
+		}
+	}
+	const n = 400 // A shorter list would hardly move into groups.
+	for i, c := range cases(n) {
+		for _, within := range []int{n, 10 * n} {
+			expectTenfold(t, c, within, c.run(t, n, within), cases(10 * n)[i].run(t, 10*n, 10*within))
+		}
+	}
 }
 
 // Each b extends every partial match, so the work is not linear. The results of that work are pruned.

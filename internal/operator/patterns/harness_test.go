@@ -26,3 +26,5 @@ func equal(t *testing.T, what string, got []string, want ...string) {
 		t.Errorf("%s:\n got %q\nwant %q", what, got, want)
 	}
 }
+
+func never(event) bool { return false }

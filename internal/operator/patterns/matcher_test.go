@@ -222,6 +222,7 @@ func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 		p, timeouts := patterntest.Random(r), r.IntN(4) == 0
 		p.Within *= 1 + r.Int64N(3)
 		for i := range p.Steps {
+			p.Steps[i].Within *= 1 + r.Int64N(3)
 			if s := &p.Steps[i]; s.Varies() {
 				s.Max *= 1 + r.IntN(3)
 			}

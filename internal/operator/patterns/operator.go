@@ -75,13 +75,21 @@ func (o *matchOp) Open(c *stage.Context) error {
 	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
 		return err
 	}
-	return o.EachKey(func(erased.Ref) error { // Within has changed. A deadline that has passed must not give a late result.
-		o.load(&o.matcher.Progress)
-		if at, ok := o.matcher.Deadline(); ok {
-			o.Schedule(entry.EventTime, max(at, operator.Shift(max(o.Watermark, o.matchedUntil()), 1)))
-		}
-		return o.err
-	})
+	return o.EachKey(func(erased.Ref) error { return o.adoptLimits() })
+}
+
+// adoptLimits applies changed time limits to the restored partial matches of the current key.
+func (o *matchOp) adoptLimits() error {
+	m := o.matcher
+	o.load(&m.Progress)
+	if m.AdoptLimits() {
+		o.store(&m.Progress, o.matchedUntil())
+	}
+	if at, ok := m.Deadline(); ok {
+		// A deadline that has passed must not give a late result.
+		o.Schedule(entry.EventTime, max(at, operator.Shift(max(o.Watermark, o.matchedUntil()), 1)))
+	}
+	return o.err
 }
 
 // add lets a record wait for the watermark in the timeline of its key.

@@ -239,7 +239,7 @@ func (o *matchOp) emptyQueue() error {
 func (o *matchOp) beforeTimers(first int64) int64 {
 	limit, silent := int64(math.MaxInt64), o.matcher.ExpiresSilently()
 	if !silent { // The records may set such timers.
-		limit = operator.Shift(first, o.spec.program.Within)
+		limit = operator.Shift(first, o.spec.program.ShortestLimit)
 	}
 	if at, ok := o.EarliestTimer(); ok && (!silent || first <= o.newestStored) {
 		limit = min(limit, at)

@@ -15,6 +15,7 @@ import (
 func TestExamples(t *testing.T) {
 	a, b := pattern.Begin("a", isA), pattern.Begin("b", isB)
 	run, limit := b.OneOrMore().Consecutive().Next("c", isC), 10*time.Millisecond
+	const gap = 3 * time.Millisecond
 	for _, c := range []struct {
 		pattern     pattern.Pattern[event]
 		input, want string
@@ -39,6 +40,10 @@ func TestExamples(t *testing.T) {
 		{run.SkipToFirst("c"), "bbbc", "b1 b2 b3 c4"},
 		{run.SkipToLast("b"), "bbbc", "b1 b2 b3 c4, b3 c4"},
 		{b.OneOrMore().FollowedBy("c", isC).SkipToNext(), "bbbc", "b1 b2 b3 c4, b2 b3 c4, b3 c4"},
+		{a.FollowedBy("b", isB).StepWithin(gap), "axab", "a3 b4"},
+		{a.Times(3).StepWithin(gap), "axxaaxa", "a4 a5 a7"},
+		{a.FollowedBy("b", isB).NotFollowedBy("c", isC).StepWithin(gap), "abxcabxxc", "a5 b6"},
+		{a.AtLeast(2).Greedy().StepWithin(gap).NotFollowedBy("end", never).StepWithin(gap).SkipPastLast(), "aaxaxxaxxaa", "a1 a2 a4, a10 a11"},
 
 		// Flink gives other results for these.
 		{a.NotNext("b", isB).FollowedBy("c", isC).Optional(), "abax", "a3"},

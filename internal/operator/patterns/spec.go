@@ -85,8 +85,8 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	c.Keyed(out, func() operator.Stateful { return &matchOp{spec: s} })
 	s.lateTag = c.DeclareSide("LateTo", "records", s.stored.Reflect)
 	s.timeoutTag, s.shedTag = c.DeclareSide("TimedOutTo", "matches", matches), c.DeclareSide("ShedTo", "matches", matches)
-	if s.timeoutTag != "" && program != nil && program.Within == 0 {
-		c.Failf("TimedOutTo is given, but no partial match times out; add Within to the pattern")
+	if s.timeoutTag != "" && program != nil && program.ShortestLimit == 0 {
+		c.Failf("TimedOutTo is given, but no partial match times out; add Within to the pattern, or StepWithin to a step")
 	}
 	c.Factory.CloseSides("pass the tag to LateTo, TimedOutTo or ShedTo")
 	c.Factory.SetEvolution(s.evolution())
@@ -94,7 +94,7 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	return c.Add()
 }
 
-const errPatternChanged entry.Refusal = "the pattern has changed in more than its conditions and Within; " + change.Rebuild
+const errPatternChanged entry.Refusal = "the pattern has changed in more than its conditions and time limits; " + change.Rebuild
 
 func (s *spec) evolution() operator.Evolution {
 	if s.program != nil && s.program.Within > 0 {
@@ -110,8 +110,15 @@ func (s *spec) evolution() operator.Evolution {
 func (s *spec) changedFrom(detail string) ([]change.Note, error) {
 	storedSteps, storedLimit := matcher.CutWithin(detail)
 	steps, limit := matcher.CutWithin(s.pattern)
-	if steps != storedSteps {
+	if matcher.WithoutStepLimits(steps) != matcher.WithoutStepLimits(storedSteps) {
 		return nil, errPatternChanged
 	}
-	return []change.Note{change.Incomplete.Notef("Within changes from %s to %s", storedLimit, limit)}, nil
+	var notes []change.Note
+	if limit != storedLimit {
+		notes = append(notes, change.Incomplete.Notef("Within changes from %s to %s", storedLimit, limit))
+	}
+	if steps != storedSteps {
+		notes = append(notes, change.Incomplete.Notef("StepWithin changes from %s to %s", storedSteps, steps))
+	}
+	return notes, nil
 }

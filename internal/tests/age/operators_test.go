@@ -106,10 +106,11 @@ func joinFeatures() []feature {
 	})...)
 }
 
+func startOf(_ string, m pattern.Match[record]) record { return m.First("start") }
+
 func match(key func(record) string, p pattern.Pattern[record]) query {
 	return func(in records) records {
-		result := func(_ string, m pattern.Match[record]) record { return m.First("start") }
-		return stream.Match(stream.KeyBy(in, key), "op", p.Within(life), result)
+		return stream.Match(stream.KeyBy(in, key), "op", p.Within(life), startOf)
 	}
 }
 
@@ -174,6 +175,10 @@ func otherFeatures() []feature {
 			return stream.RunningTop(stream.KeyBy(in, byPair), "op", 2, record.number, result, forget)
 		}),
 		operator("pattern that breaks ties", match(byPair, start.FollowedBy("end", record.odd).BreakTies(byNumber))),
+		operator("pattern with a limit of a step", func(in records) records {
+			p := start.NotFollowedBy("end", record.deleted).StepWithin(life)
+			return stream.Match(stream.KeyBy(in, byRecord), "op", p, startOf)
+		}),
 		operator("pattern of an absence", match(byRecord, start.NotFollowedBy("end", record.deleted))),
 	})...)
 }

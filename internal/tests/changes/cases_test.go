@@ -279,6 +279,7 @@ func joinChanges() map[string][]change {
 func sequenceChanges() map[string][]change {
 	within := func(d time.Duration) job { return match(aThenB.Within(d).SkipToLast("b")) }
 	quiet := func(d time.Duration) job { return match(aThenB.NotFollowedBy("c", isB).Within(d)) }
+	limited := func(d time.Duration) job { return match(aThenB.StepWithin(d)) }
 	aFirst := func(a, b event) int { return strings.Compare(a.String(), b.String()) }
 	inEventTime := func(ttl time.Duration) job { return dedupe(ttl, stream.DedupeInEventTime()) }
 	return map[string][]change{
@@ -287,6 +288,11 @@ func sequenceChanges() map[string][]change {
 			{match(aThenB), match(aThenB.Within(10 * ms)), "a1 a15 w15 | b20 w20", "a15-b20@20", from(26)},
 			{match(aThenB.Within(10 * ms)), match(aThenB), "a1 w5 | b90 w90", "a1-b90@90", "matches that begin at or after " + from(2)},
 			{quiet(90 * ms), quiet(10 * ms), "a1 a15 a19 b20 w26 | w30", "a15-b20@27 a19-b20@29", from(31)},
+		},
+		"`StepWithin` is added, changed or removed": {
+			{match(aThenB), limited(10 * ms), "a1 a15 w15 | b20 w20", "a15-b20@20", "StepWithin changes"},
+			{limited(10 * ms), limited(30 * ms), "a1 w5 | w15 b20 w20", "a1-b20@20", "StepWithin changes"},
+			{limited(10 * ms), match(aThenB), "a1 a15 w15 | b90 w90", "a15-b90@90", "StepWithin changes"},
 		},
 		"The conditions of a pattern": {{match(aThenB), match(pattern.Begin("a", isB).FollowedBy("b", isA)), "a1 w1 | a2 w2", "a1-a2@2", ""}},
 		"`BreakTies` is added, changed or removed": {

@@ -113,6 +113,9 @@ func patternCases() []growthCase {
 		{"pattern of neighbors", heapOnly, anyOrder, match(begin.Next("b", event.odd))},
 		{"pattern with open starts", mixed, in(live, random), match(begin.FollowedBy("b", event.last))},
 		{"pattern of an absence", heapOnly, in(live), match(begin.NotFollowedBy("b", event.last))},
+		{"pattern with a limit of a step", mixed, in(live, random), func(in input) output {
+			return match(begin.FollowedBy("b", event.last).StepWithin(in.half / 2))(in)
+		}},
 		{"pattern with a loop", heapOnly, in(live), match(begin.AtLeast(3).FollowedBy("b", event.last).SkipPastLast())},
 	}
 }

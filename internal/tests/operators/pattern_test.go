@@ -34,7 +34,7 @@ func compareWithPatternModel(t *testing.T, seed uint64) {
 		}
 		return streamtest.Backend(stream.Heap)
 	}
-	timeouts := p.Within > 0 && seed%3 > 0 // Partial matches are pruned only without TimedOutTo.
+	timeouts := p.TimesOut() && seed%3 > 0 // Partial matches are pruned only without TimedOutTo.
 	h := patterntest.NewHarness(t, p.Build(), timeouts, streamtest.Parallelism(1+r.IntN(3)), streamtest.MaxParallelism(4), backend())
 	var onTime [keys][]timedEvent
 	var matches, timedOut [keys][]string
@@ -103,7 +103,7 @@ func TestPatternKeepsTheResultsOfOneWatermarkInTimeOrder(t *testing.T) {
 		if seed == 0 {
 			keys, perKey = 12_000, 3
 		}
-		h := patterntest.NewHarness(t, p.Build(), p.Within > 0 && seed%2 == 0, streamtest.Parallelism(1), streamtest.Backend(stream.Heap))
+		h := patterntest.NewHarness(t, p.Build(), p.TimesOut() && seed%2 == 0, streamtest.Parallelism(1), streamtest.Backend(stream.Heap))
 		const watermark = 1000
 		var want []string
 		for k := range keys {

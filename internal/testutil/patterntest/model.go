@@ -46,6 +46,14 @@ func (m *patternModel) momentOf(record int) moment {
 	return moment(m.records[record].At*perMilli + int64(record) + 1)
 }
 
+// deadline returns the moment at which a limit after a record passes. The limit 0 never does.
+func (m *patternModel) deadline(record int, limit int64) moment {
+	if limit == 0 {
+		return never
+	}
+	return moment((m.records[record].At + limit) * perMilli)
+}
+
 func (m *patternModel) earlier(captures []capture) func(string) []Event {
 	return func(step string) (events []Event) {
 		for _, c := range captures {
@@ -121,25 +129,31 @@ func (m *patternModel) explore(captures []capture, doomed bool) {
 	} else if n := len(targets) - 1; targets[n] == end && !byTimeout && !needsNext {
 		m.matches, targets = append(m.matches, self), targets[:n]
 	}
-	hasLater := len(targets) > 0
+	later := slices.Clip(targets)
 	if s.Min > 0 && (s.Max == 0 || count < s.Max) {
 		targets = append(targets, last.step)
 	}
 	if doomed {
 		return
 	}
-	deadline := never
-	if m.Within > 0 {
-		deadline = moment((m.records[captures[0].record].At + m.Within) * perMilli)
+	deadlineOf := func(target int) moment {
+		var limit int64
+		if target < end || m.Steps[end-1].Negated() {
+			limit = m.Steps[min(target, end-1)].Within
+		}
+		return min(m.deadline(captures[0].record, m.Within), m.deadline(last.record, limit))
 	}
+	timeout := moment(math.MinInt64)
 	forbids := func(link string, record int) bool {
 		return slices.ContainsFunc(negated, func(j int) bool { return m.Steps[j].Link == link && m.satisfies(captures, j, record) })
 	}
 	for _, target := range targets {
+		deadline := deadlineOf(target)
 		stop, ended, k := deadline, false, last.record+1
 		for ; k < len(m.records) && m.momentOf(k) < deadline && stop == deadline; k++ {
 			ended = ended || m.ends(captures, last.step, k)
 			repeats := !ended && m.reserved(captures, last.step, last.step+1, k)
+			hasLater := slices.ContainsFunc(later, func(target int) bool { return m.momentOf(k) < deadlineOf(target) })
 			wrongNext := k == last.record+1 && hasLater && !repeats && forbids("NotNext", k)
 			forbidden := wrongNext || forbids("NotFollowedBy", k)
 			waits := false
@@ -173,9 +187,10 @@ func (m *patternModel) explore(captures []capture, doomed bool) {
 		if target == end && byTimeout && (!needsNext || k > last.record+1) {
 			m.matches = append(m.matches, sequence{captures: captures, from: deadline})
 		} else {
-			self.timesOut = true
+			timeout = max(timeout, deadline)
 		}
 	}
+	self.timesOut = timeout == self.until
 	m.partials = append(m.partials, self)
 }
 
@@ -228,13 +243,15 @@ func ExpectedMatches(p Pattern, records []TimedEvent, watermark int64) (matches,
 	slices.SortStableFunc(records, p.Compare)
 	moments := []moment{never}
 	_, first := m.following(-1)
-	for k, r := range records {
-		moments = append(moments, m.momentOf(k), moment((r.At+p.Within)*perMilli))
+	for k := range records {
 		for _, step := range first {
 			if m.satisfies(nil, step, k) && !m.ends(nil, step, k) && !m.reserved(nil, 0, step, k) {
 				m.explore([]capture{{k, step}}, false)
 			}
 		}
+	}
+	for _, s := range slices.Concat(m.partials, m.matches) {
+		moments = append(moments, s.from, s.until)
 	}
 	slices.Sort(moments)
 	slices.SortFunc(m.matches, compareMatches)

@@ -5,6 +5,7 @@ package patterntest
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,8 @@ type Step struct {
 	// A record of Until ends the repetition, once the step has UntilAfter records.
 	Until      KindSet
 	UntilAfter int
+	// Within is the argument of StepWithin in milliseconds, or 0.
+	Within int64
 }
 
 // SumLimit is the bound of Step.Sums.
@@ -77,6 +80,11 @@ type Pattern struct {
 	BreakTies bool
 }
 
+// TimesOut reports whether the pattern or one of its steps has a time limit.
+func (p Pattern) TimesOut() bool {
+	return p.Within > 0 || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Within > 0 })
+}
+
 // CompareEvents orders records by kind. It leaves many ties to the order of arrival.
 func CompareEvents(a, b Event) int { return a.Kind - b.Kind }
 
@@ -115,7 +123,11 @@ func Random(r *rand.Rand) Pattern {
 	if !required {
 		p.Steps[r.IntN(len(p.Steps))].Optional = false
 	}
-	if r.IntN(3) > 0 || p.Steps[len(p.Steps)-1].Link == "NotFollowedBy" {
+	if r.IntN(3) == 0 {
+		randomLimits(r, p.Steps)
+	}
+	last := p.Steps[len(p.Steps)-1]
+	if needsLimit := last.Link == "NotFollowedBy" && last.Within == 0; needsLimit || r.IntN(3) > 0 {
 		p.Within = 2 + r.Int64N(20)
 	}
 	if r.IntN(2) == 0 {
@@ -126,6 +138,17 @@ func Random(r *rand.Rand) Pattern {
 	}
 	p.BreakTies = r.IntN(4) == 0
 	return p
+}
+
+// randomLimits gives a time limit to about half of the steps that can have one.
+func randomLimits(r *rand.Rand, steps []Step) {
+	for i := range steps {
+		s := &steps[i]
+		hasPrevious, isLast := i > 0 || s.Min > 0, i == len(steps)-1
+		if hasPrevious && (isLast || !s.Negated()) && r.IntN(2) == 0 {
+			s.Within = 1 + r.Int64N(8)
+		}
+	}
 }
 
 func randomRepetition(r *rand.Rand, s *Step) {
@@ -202,6 +225,9 @@ func refine[T any](s Step, b pattern.Pattern[T], event func(T) Event) pattern.Pa
 	}
 	if s.Greedy {
 		b = b.Greedy()
+	}
+	if s.Within > 0 {
+		b = b.StepWithin(time.Duration(s.Within) * time.Millisecond)
 	}
 	if s.UntilAfter > 0 {
 		b = b.UntilWhere(func(v T, earlier pattern.Captures[T]) bool {

@@ -73,6 +73,7 @@ func buildWaitingJob(j *stream.Job, gate *jobtest.Gate) {
 	unlimited := pattern.Begin("a", is("a")).FollowedBy("b", is("b"))
 	keyOf := func(key string, _ pattern.Match[string]) string { return key }
 	end("match", stream.Match(in, "match", unlimited, keyOf))
+	end("limited", stream.Match(in, "limited", unlimited.StepWithin(time.Hour), keyOf))
 	end("not-next", stream.Match(in, "not-next", pattern.Begin("a", is("a")).NotNext("b", is("b")), keyOf))
 }
 

@@ -3,7 +3,6 @@ package command
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -68,51 +67,47 @@ func (k *keyState) findMatches() patternMatches {
 // nextSteps describes what the oldest partial match waits for, and for how long.
 func (k *keyState) nextSteps(matches patternMatches) string {
 	pattern := k.declared("partial matches").Detail
-	steps := stepsOf(pattern)
+	steps := matcher.StepsOf(pattern)
 	var awaited []string
+	unlimited := false
+	await := func(what string, step matcher.Step) {
+		if step.Within > 0 {
+			what += fmt.Sprintf(" for %v after its last record", step.Within)
+		} else {
+			unlimited = true
+		}
+		awaited = append(awaited, what)
+	}
 	for i, step := range steps {
 		if matches.waiting>>i&1 == 1 {
-			awaited = append(awaited, "step "+step.name)
+			await(fmt.Sprintf("step %q", step.Name), step)
 		}
 	}
 	// The bit after those of the steps is set if only the negated steps at the end of the pattern remain.
-	if matches.waiting>>matcher.MaxSteps == 1 {
-		awaited = append(awaited, absenceAtEnd(steps))
+	if matches.waiting>>matcher.MaxSteps == 1 && len(steps) > 0 {
+		await(absenceAtEnd(steps), steps[len(steps)-1])
 	}
 	k.require(len(awaited) > 0)
 	next := enumerate(awaited, "or")
 	rest, limit := matcher.CutWithin(pattern)
-	if rest == pattern {
+	switch hasWithin := rest != pattern; {
+	case !hasWithin && unlimited:
 		return next + " without a time limit"
+	case !hasWithin:
+		return next
 	}
 	deadline := timeAfter(matches.begun, k.duration(limit))
 	return fmt.Sprintf("%s until the watermark %s (%s)", next, timeText(deadline), k.progressTo(deadline))
 }
 
-// patternStep is a step of a pattern. Its name is quoted, and link is the call that has added it.
-type patternStep struct{ name, link string }
-
-// namedCall matches a call with the name of a step in the text of a pattern.
-var namedCall = regexp.MustCompile(`(\w+)\(("(?:[^"\\]|\\.)*")\)`)
-
-func stepsOf(pattern string) []patternStep {
-	var steps []patternStep
-	for _, call := range namedCall.FindAllStringSubmatch(pattern, -1) {
-		if !strings.HasPrefix(call[1], "Skip") { // A skip strategy only refers to a step.
-			steps = append(steps, patternStep{name: call[2], link: call[1]})
-		}
-	}
-	return steps
-}
-
 // absenceAtEnd describes the wait for the negated steps at the end of a pattern. If all of them are NotNext, the
 // next record decides; otherwise only the time limit can.
-func absenceAtEnd(steps []patternStep) string {
+func absenceAtEnd(steps []matcher.Step) string {
 	var names []string
 	awaited := "a next record that does not match "
-	for i := len(steps) - 1; i >= 0 && strings.HasPrefix(steps[i].link, "Not"); i-- {
-		names = append(names, "step "+steps[i].name)
-		if steps[i].link == "NotFollowedBy" {
+	for i := len(steps) - 1; i >= 0 && steps[i].Link >= matcher.NotNext; i-- {
+		names = append(names, fmt.Sprintf("step %q", steps[i].Name))
+		if steps[i].Link == matcher.NotFollowedBy {
 			awaited = "the absence of "
 		}
 	}

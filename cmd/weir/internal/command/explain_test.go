@@ -120,13 +120,6 @@ func TestExplanationHasTheWatermarkOfTheKeysSubtask(t *testing.T) {
 	}
 }
 
-func TestStepsOfAPatternWithCallsInItsNames(t *testing.T) {
-	steps := stepsOf(`Begin("a.Next(\"x\")").Times(2).NotNext("b").FollowedBy("c").Within(1s).SkipToFirst("c")`)
-	if got, want := fmt.Sprint(steps), `[{"a.Next(\"x\")" Begin} {"b" NotNext} {"c" FollowedBy}]`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
 func TestTimeAfterDoesNotOverflow(t *testing.T) {
 	if got := timeAfter(math.MaxInt64-1, 5); got != math.MaxInt64 {
 		t.Errorf("got %d", got)

@@ -45,6 +45,8 @@ type Step struct {
 	// Inner is the link between the records of a repetition.
 	Inner  Link
 	Greedy bool
+	// Within limits the time from the previous record of the match to each record of the step. It is 0 without a limit.
+	Within time.Duration
 	// The conditions are functions that only the Host calls. Is and Until take a record. Where and
 	// UntilWhere also take the earlier captures. A record must satisfy Is and all of Where.
 	Is, Until, UntilWhere any
@@ -119,6 +121,7 @@ var (
 	errNegated     = errors.New("a negated step captures no record, so it cannot be optional or repeated")
 	errNotRepeated = errors.New("the step is not repeated; call Times, Between, AtLeast or OneOrMore first")
 	errNil         = errors.New("the condition is nil")
+	errLimit       = errors.New("the duration must be a positive number of whole milliseconds")
 )
 
 // Where adds a condition to the last step.
@@ -214,11 +217,27 @@ func (s *Step) reserves() bool { return s.Greedy && s.Min < s.Max }
 // readsCaptures reports whether a condition of the step can differ between partial matches.
 func (s *Step) readsCaptures() bool { return len(s.Where) > 0 || s.UntilWhere != nil }
 
+func isLimit(d time.Duration) bool { return d > 0 && d%time.Millisecond == 0 }
+
+// StepWithin sets the time limit of the last step.
+func (b Builder) StepWithin(d time.Duration) Builder {
+	return b.change(fmt.Sprintf("StepWithin(%v)", d), func(s *Step) error {
+		switch {
+		case !isLimit(d):
+			return errLimit
+		case s.Within != 0:
+			return fmt.Errorf("the step already has StepWithin(%v)", s.Within)
+		}
+		s.Within = d
+		return nil
+	})
+}
+
 // Within sets the time limit of the pattern.
 func (b Builder) Within(d time.Duration) Builder {
 	switch {
-	case d <= 0 || d%time.Millisecond != 0:
-		return b.failf("Within(%v): the duration must be a positive number of whole milliseconds", d)
+	case !isLimit(d):
+		return b.failf("Within(%v): %w", d, errLimit)
 	case b.within != 0:
 		return b.failf("Within(%v): the pattern already has Within(%v), which applies to all its steps", d, b.within)
 	}

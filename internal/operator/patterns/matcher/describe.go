@@ -26,6 +26,7 @@ func (b Builder) String() string {
 		add(s.Inner == FollowedByAny, "Combinations()")
 		add(s.Greedy, "Greedy()")
 		add(s.hasUntil(), "Until()")
+		add(s.Within != 0, "StepWithin(%v)", s.Within)
 	}
 	add(b.within != 0, "Within(%v)", b.within)
 	add(b.skip == SkipToNext || b.skip == SkipPastLast, "%v()", b.skip)
@@ -33,8 +34,11 @@ func (b Builder) String() string {
 	return strings.Join(calls, ".")
 }
 
+// quoted matches the name of a step in a description.
+const quoted = `"(?:[^"\\]|\\.)*"`
+
 // withinCall matches the call of Within at the end of a description, and not in the name of a step.
-var withinCall = regexp.MustCompile(`\.Within\(([^)"]+)\)(\.Skip\w+\((?:"(?:[^"\\]|\\.)*")?\))?$`)
+var withinCall = regexp.MustCompile(`\.Within\(([^)"]+)\)(\.Skip\w+\((?:` + quoted + `)?\))?$`)
 
 // CutWithin splits a result of Builder.String into the time limit and all other calls.
 func CutWithin(description string) (rest, limit string) {
@@ -43,4 +47,17 @@ func CutWithin(description string) (rest, limit string) {
 		return description, "no limit"
 	}
 	return strings.TrimSuffix(description, m[0]) + m[2], m[1]
+}
+
+// nameOrStepWithin also matches names, so that a search never begins inside one.
+var nameOrStepWithin = regexp.MustCompile(quoted + `|\.StepWithin\([^)]*\)`)
+
+// WithoutStepLimits removes the calls of StepWithin from a result of Builder.String.
+func WithoutStepLimits(description string) string {
+	return nameOrStepWithin.ReplaceAllStringFunc(description, func(found string) string {
+		if strings.HasPrefix(found, `"`) {
+			return found
+		}
+		return ""
+	})
 }

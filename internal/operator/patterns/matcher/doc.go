@@ -20,13 +20,14 @@
 //     matches, held matches and captures that refer to it, and a record counts its uses: its
 //     captures other than spans, and its run entries. Each is removed when its count reaches zero.
 //   - Each list and each group is ordered by first record. The matches that time out, and those that a
-//     skip strategy discards, are therefore a prefix of each.
+//     skip strategy discards, are therefore a prefix of each. A group that waits for a step with a time
+//     limit is also ordered by last record (bylast.go).
 //   - The order of partial matches with the same first record has no meaning. Results are sorted when
 //     they arise (order.go).
 //
 // # Tests
 //
-// The tests of the operator cover this package:
+// The tests of the operator cover the matching:
 //
 //	go test -tags long ./internal/operator/patterns
 package matcher

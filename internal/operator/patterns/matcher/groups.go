@@ -26,6 +26,8 @@ func (g *Group) partial(v Member) Partial {
 	return Partial{First: v.First, Last: v.Last, Waiting: g.Waiting, Count: v.Count, Step: g.Step, Adjacent: g.Adjacent, Ended: g.Ended}
 }
 
+func (p *Partial) member() Member { return Member{First: p.First, Last: p.Last, Count: p.Count} }
+
 // offerToGroups applies the current record to each group as a whole, or else moves the members of the
 // group to m.Partials.
 func (m *Matcher) offerToGroups() {
@@ -50,6 +52,10 @@ func (m *Matcher) advanceGroup(g *Group) bool {
 	case undecided || e.completes || !e.survives:
 		return false
 	case e.captures == 0 && e.waiting != 0 && (!g.Running || e.waiting&own != 0):
+		changesPhase := e.waiting != g.Waiting || g.Adjacent || p.Ended != g.Ended
+		if changesPhase && m.sortsByLast(&g.Phase) {
+			return false // Such groups are never merged, so the members must join those of the new phase.
+		}
 		g.Waiting = e.waiting
 		g.Adjacent = false
 		g.Ended = p.Ended
@@ -103,14 +109,23 @@ func (m *Matcher) findGroup(phase Phase) *Group {
 func (m *Matcher) join(phase Phase, v Member) {
 	g := m.findGroup(phase)
 	if g == nil {
-		var id int64
-		if n := len(m.Groups); n > 0 {
-			id = m.Groups[n-1].ID + 1
-		}
-		m.Groups = append(m.Groups, Group{Phase: phase, ID: id})
-		g = &m.Groups[len(m.Groups)-1]
+		g = m.newGroup(phase)
 	}
 	m.push(g, v)
+}
+
+// newGroup appends an empty group to m.Groups.
+func (m *Matcher) newGroup(phase Phase) *Group {
+	var id int64
+	if n := len(m.Groups); n > 0 {
+		id = m.Groups[n-1].ID + 1
+	}
+	m.Groups = append(m.Groups, Group{Phase: phase, ID: id})
+	return &m.Groups[len(m.Groups)-1]
+}
+
+func (m *Matcher) removeEmptyGroups() {
+	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Len == 0 })
 }
 
 // endPass follows each pass over the lists. It moves lists that have stayed long into groups.
@@ -129,7 +144,7 @@ func (m *Matcher) endPass() {
 		}
 	}
 	if len(m.Groups) > 0 {
-		m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Len == 0 })
+		m.removeEmptyGroups()
 	}
 }
 
@@ -139,7 +154,7 @@ func (m *Matcher) groupLists() {
 	listed := len(m.Partials)
 	for i := range m.Groups {
 		g := &m.Groups[i]
-		if g.Len == 0 || g.Step == heldStep {
+		if g.Len == 0 || g.Step == heldStep || m.sortsByLast(&g.Phase) {
 			continue
 		}
 		switch twin := m.findGroup(g.Phase); {
@@ -152,9 +167,16 @@ func (m *Matcher) groupLists() {
 	m.sortPartials(listed)
 	m.pruneDuplicates()
 	existing := len(m.Groups)
-	for i := range m.Partials {
-		p := &m.Partials[i]
-		m.join(m.phaseOf(p), Member{First: p.First, Last: p.Last, Count: p.Count})
+	byLast := m.Partials[:0]
+	for _, p := range m.Partials {
+		if phase := m.phaseOf(&p); m.sortsByLast(&phase) {
+			byLast = append(byLast, p)
+		} else {
+			m.join(phase, p.member())
+		}
+	}
+	if len(byLast) > 0 {
+		m.joinByLast(byLast)
 	}
 	for _, h := range m.Held {
 		m.join(Phase{Step: heldStep}, Member{First: h.First, Last: h.Last})

@@ -1,10 +1,6 @@
 package matcher
 
-import (
-	"math"
-	"math/bits"
-	"slices"
-)
+import "math/bits"
 
 // Host connects a Matcher to the records and the storage of the current key. A host that fails keeps
 // its error and returns zero values from then on, with which the matcher's loops still end.
@@ -87,16 +83,6 @@ func NewMatcher(p *Program, h Host, timeouts bool) *Matcher {
 	return m
 }
 
-// Deadline returns the earliest time at which a partial match times out.
-func (m *Matcher) Deadline() (at int64, ok bool) {
-	first, ok := m.Oldest()
-	return m.deadline(first), ok && m.program.Within > 0
-}
-
-func (m *Matcher) deadline(first RecordID) int64 {
-	return min(first.Time, math.MaxInt64-m.program.Within) + m.program.Within
-}
-
 // CanEmit reports whether Expire(now), followed by Accept for one record, may pass a result to the host.
 func (m *Matcher) CanEmit(now int64) bool {
 	waiting := m.program.first.steps
@@ -113,12 +99,6 @@ func (m *Matcher) CanEmit(now int64) bool {
 	return ok && at <= now
 }
 
-// ExpiresSilently reports whether Expire never passes a result to the host.
-func (m *Matcher) ExpiresSilently() bool {
-	p := m.program
-	return p.Within == 0 || !m.timeouts && p.skip == NoSkip && !slices.ContainsFunc(p.after, func(s successors) bool { return s.endsByTimeout })
-}
-
 // CanBegin reports whether a step may capture the host's current record as the first of a match. Otherwise Accept
 // would do nothing for a key without progress. CanBegin evaluates only conditions that Accept would evaluate.
 func (m *Matcher) CanBegin() bool {
@@ -128,49 +108,6 @@ func (m *Matcher) CanBegin() bool {
 		}
 	}
 	return false
-}
-
-// Expire ends the partial matches whose deadline is at or before now. The caller calls it at each
-// Deadline, before it passes the records of that time to Accept. It returns the number of
-// those partial matches that the deadline has not completed.
-func (m *Matcher) Expire(now int64) (timedOut int64) {
-	if at, ok := m.Deadline(); !ok || at > now {
-		return 0
-	}
-	listed := len(m.Partials)
-	for i := range m.Groups {
-		for g := &m.Groups[i]; g.Step != heldStep && g.Len > 0 && m.deadline(g.First) <= now; {
-			m.list(g, m.pop(g))
-		}
-	}
-	m.sortPartials(listed)
-	n := 0
-	for n < len(m.Partials) && m.deadline(m.Partials[n].First) <= now {
-		n++
-	}
-	if m.timeouts {
-		slices.SortFunc(m.Partials[:n], func(a, b Partial) int { return m.compareMatches(Held{a.First, a.Last}, Held{b.First, b.Last}) })
-	}
-	for i := range n {
-		p := &m.Partials[i]
-		after := &m.program.after[p.Step]
-		complete := p.Waiting&endBit != 0 && after.endsByTimeout && (!p.Adjacent || after.notNext == 0)
-		// A capture can be beyond the deadline if a restore has shortened the time limit.
-		complete = complete && (p.Last.Time < m.deadline(p.First) || p.Last.Time == math.MaxInt64)
-		if m.timeouts && (!complete || p.Waiting != endBit) {
-			m.host.TimedOut(m.chain(p.Last))
-		}
-		if complete {
-			m.hold(Held{p.First, p.Last})
-		} else {
-			m.addReferences(p.Last, -1)
-			timedOut++
-		}
-	}
-	m.Partials = slices.Delete(m.Partials, 0, n)
-	m.emitHeld()
-	m.endPass()
-	return timedOut
 }
 
 // Finish discards the partial matches and emits the matches that waited for them.

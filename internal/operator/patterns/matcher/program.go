@@ -17,6 +17,8 @@ type Program struct {
 	Steps []Step
 	// Within is the time limit in milliseconds, or 0 if there is none.
 	Within int64
+	// ShortestLimit is the least of Within and the limits of the steps, or 0 if there is none.
+	ShortestLimit int64
 	// Compare is nil, or the function by which the caller of Accept orders records with equal times.
 	Compare any
 
@@ -30,6 +32,8 @@ type Program struct {
 	greedy uint64
 	// final holds endBit and the steps whose capture can complete a match.
 	final uint64
+	// limitsSteps is true if any step has a time limit.
+	limitsSteps bool
 }
 
 // successors describes what may follow a step that has captured enough records.
@@ -45,6 +49,9 @@ type successors struct {
 	reservations []reservation
 	// marks holds the marks of the reservations.
 	marks uint64
+	// limits has the time limits of steps and of the step's own repetition. limited is the union of their steps.
+	limits  []stepLimit
+	limited uint64
 }
 
 // endsAtOnce reports whether the captures so far are a match, whatever follows.
@@ -58,6 +65,7 @@ func Compile(b Builder) (*Program, []error) {
 		return nil, errs
 	}
 	p := &Program{Steps: b.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(b.steps))}
+	p.ShortestLimit = p.Within
 	p.Compare = b.compare
 	p.skipTo = p.StepNamed(b.skipTo)
 	p.first = successorsOf(b.steps, -1)
@@ -65,6 +73,7 @@ func Compile(b Builder) (*Program, []error) {
 	for i, s := range b.steps {
 		if !s.Link.negated() {
 			p.after[i] = successorsOf(b.steps, i)
+			p.after[i].addLimit(1<<i, s.Within)
 		}
 		if !p.after[i].assignMarks(p.Steps, i) {
 			return nil, []error{fmt.Errorf("too many optional steps follow the step %q: together they may count %d, and "+
@@ -75,6 +84,10 @@ func Compile(b Builder) (*Program, []error) {
 		}
 		if s.reserves() {
 			p.greedy |= 1 << i
+		}
+		if s.Within > 0 {
+			p.limitsSteps = true
+			p.ShortestLimit = shorterLimit(p.ShortestLimit, s.Within.Milliseconds())
 		}
 	}
 	return p, nil
@@ -101,6 +114,7 @@ func successorsOf(steps []Step, i int) (s successors) {
 			s.notFollowedBy |= 1 << j
 		default:
 			s.add(1 << j)
+			s.addLimit(1<<j, steps[j].Within)
 			if !steps[j].Optional {
 				return s
 			}
@@ -111,6 +125,9 @@ func successorsOf(steps []Step, i int) (s successors) {
 	}
 	s.endsByTimeout = s.steps == 0 && s.notFollowedBy != 0
 	s.add(endBit)
+	if last := steps[len(steps)-1]; last.Link.negated() {
+		s.addLimit(endBit, last.Within)
+	}
 	return s
 }
 
@@ -140,6 +157,12 @@ func (b Builder) check() (errs []error) {
 		if s.Greedy && s.Inner == FollowedByAny {
 			failf("step %q: Greedy leaves out no record, so it cannot be used with Combinations", s.Name)
 		}
+		if s.Within > 0 && i == 0 && s.Max == 1 {
+			failf("step %q: StepWithin has no previous record to measure from; give it to the next step", s.Name)
+		}
+		if s.Within > 0 && s.Link.negated() && i < len(b.steps)-1 {
+			failf("step %q: a negated step can have StepWithin only at the end of the pattern; give it to the next step", s.Name)
+		}
 		if i == 0 || !s.Link.negated() {
 			continue
 		}
@@ -152,8 +175,8 @@ func (b Builder) check() (errs []error) {
 	if !slices.ContainsFunc(b.steps, func(s Step) bool { return !s.Optional && !s.Link.negated() }) {
 		failf("all its steps are optional, so it matches without any record; make one step required")
 	}
-	if last := b.steps[len(b.steps)-1]; last.Link == NotFollowedBy && b.within == 0 {
-		failf("it ends with the NotFollowedBy step %q and has no time limit, so it can never match; add Within", last.Name)
+	if last := b.steps[len(b.steps)-1]; last.Link == NotFollowedBy && b.within == 0 && last.Within == 0 {
+		failf("it ends with the NotFollowedBy step %q and has no time limit, so it can never match; add Within or StepWithin", last.Name)
 	}
 	if b.skip == SkipToFirst || b.skip == SkipToLast {
 		if i := stepNamed(b.steps, b.skipTo); i < 0 || b.steps[i].Link.negated() {
@@ -175,8 +198,8 @@ func (b Builder) Warnings() (warnings []string) {
 				"number of records; remove it, or repeat the step with Between or AtLeast"+needsRebuild, s.Name))
 		case i == len(b.steps)-1:
 			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the last step %q, because a match is "+
-				"emitted as soon as it is complete; add a step for the record that ends the run, or wait for the end "+
-				"of Within with a final NotFollowedBy whose condition is always false"+needsRebuild, s.Name))
+				"emitted as soon as it is complete; add a step for the record that ends the run, or wait for a time "+
+				"limit with a final NotFollowedBy whose condition is always false"+needsRebuild, s.Name))
 		}
 	}
 	return warnings

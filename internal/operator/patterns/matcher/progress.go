@@ -113,7 +113,8 @@ type Group struct {
 	Count int32
 	// NextNumber is the next of the capture numbers of Tail that are reserved for the members.
 	NextNumber int32
-	// Heap is false while the first records of the members ascend strictly.
+	// Heap is false while the first records of the members ascend strictly, and in a group that is sorted by last
+	// record.
 	Heap bool
 }
 

@@ -20,6 +20,9 @@ type pruning struct {
 }
 
 func pruningOf(p *Program) (rules pruning) {
+	if p.limitsSteps { // The rules assume that partial matches with the same first record time out together.
+		return rules
+	}
 	single := p.onePerFirstRecord()
 	// relaxed is true if the steps so far, from the end, ignore all records that they do not capture.
 	relaxed := true

@@ -19,7 +19,9 @@ func (m *Matcher) push(g *Group, v Member) {
 	g.Len = g.Len + 1
 	g.Added = g.Added + 1
 	g.Count = max(g.Count, v.Count)
-	g.Heap = g.Heap || i > 0 && !m.host.Member(g.slot(i-1)).First.before(v.First)
+	if !g.Heap && i > 0 && !m.sortsByLast(&g.Phase) { // joinByLast adds members only in order.
+		g.Heap = !m.host.Member(g.slot(i - 1)).First.before(v.First)
+	}
 	for ; g.Heap && i > 0; i = (i - 1) / 2 {
 		parent := m.host.Member(g.slot((i - 1) / 2))
 		if parent.before(&v) {
