@@ -10,6 +10,9 @@
 // OneOrMore, Consecutive, Combinations, Greedy, Until and StepWithin change the step before them.
 // Within, BreakTies and the skip strategies apply to the whole pattern.
 //
+// [BeginSequence] and the methods that end in Sequence make one step of several, which can then be
+// optional or repeated together.
+//
 // Every record can begin a match, and a record can be part of several matches. A skip strategy, such
 // as [Pattern.SkipPastLast], removes matches that overlap.
 //

@@ -16,7 +16,7 @@ import (
 
 func patternCase(r *rand.Rand, _ int) testCase {
 	p := patterntest.Random(r)
-	for exclusion(p) != "" || slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Within > 0 }) {
+	for exclusion(p) != "" || slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Within > 0 || s.Sequence != nil }) {
 		p = patterntest.Random(r)
 	}
 	records := 30

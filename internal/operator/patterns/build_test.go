@@ -20,7 +20,7 @@ func buildError(build func(in stream.Stream[event]) stream.Stream[string]) error
 }
 
 func TestInvalidPatternsAreBuildErrors(t *testing.T) {
-	a := pattern.Begin("a", isA)
+	a, b := pattern.Begin("a", isA), pattern.Begin("b", isB)
 	long := a
 	for i := range 63 {
 		long = long.Next(fmt.Sprint(i), isA)
@@ -69,6 +69,22 @@ func TestInvalidPatternsAreBuildErrors(t *testing.T) {
 		{a.Next("b", isB).StepWithin(time.Second).StepWithin(time.Minute), "already has StepWithin(1s)"},
 		{a.StepWithin(time.Second).Next("b", isB), "no previous record"},
 		{a.NotFollowedBy("b", isB).StepWithin(time.Second).Next("c", isC), "only at the end of the pattern"},
+		{a.NextSequence(zero), "a sequence has no steps"},
+		{zero.NextSequence(a), "starts with pattern.Begin"},
+		{a.NextSequence(a), `two steps have the name "a"`},
+		{a.NextSequence(b.Times(0)), `step "b": Times(0)`},
+		{a.NextSequence(b.Optional()), `sequence that begins with "b": all its steps are optional`},
+		{pattern.BeginSequence(a).Optional(), "so it matches without any record"},
+		{a.NextSequence(b).OneOrMore().Greedy(), "a sequence cannot be greedy"},
+		{a.NextSequence(b).Where(func(event, pattern.Captures[event]) bool { return true }), "no condition of its own"},
+		{a.NextSequence(b.Within(time.Second)), "call them on the outermost one"},
+		{a.NextSequence(b.SkipToNext()), "call them on the outermost one"},
+		{a.NextSequence(b.BreakTies(patterntest.CompareEvents)), "call them on the outermost one"},
+		{a.NextSequence(b).Times(63), "more than 63 steps"},
+		{a.NextSequence(b).Between(1, 1<<30), "more than 63 steps"},
+		{a.NextSequence(b).Optional().NotNext("c", isC), `cannot follow the optional sequence that begins with "b"`},
+		{pattern.BeginSequence(a.Next("b", isB).Optional()).NotNext("c", isC), `cannot follow the optional step "b"`},
+		{a.NextSequence(b.NotFollowedBy("c", isC)), "can never match"},
 		{a.BreakTies(nil), "BreakTies: the function is nil"},
 		{a.BreakTies(patterntest.CompareEvents).BreakTies(patterntest.CompareEvents), "already has such a function"},
 		{a.SkipToFirst("b"), `SkipToFirst("b"): no step`},

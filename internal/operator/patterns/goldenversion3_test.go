@@ -40,3 +40,10 @@ func TestGoldenLimitsOfStepsResume(t *testing.T) {
 		FollowedBy("c", isC).StepWithin(30 * time.Millisecond)
 	resumeGolden(t, "limits", p, "abcaa"+strings.Repeat("b", 25), strings.Repeat("x", 20)+"c")
 }
+
+// The savepoint has partial matches in the first copy of each sequence, and in their loops.
+func TestGoldenSequencesResume(t *testing.T) {
+	inner := pattern.Begin("a", isA).FollowedBySequence(pattern.Begin("b", isB)).OneOrMore().Consecutive()
+	p := pattern.BeginSequence(inner).AtLeast(2).Until(isX).Next("c", isC)
+	resumeGolden(t, "sequences", p, "ababcxabbbabbbbabb", "bcabcxabc")
+}

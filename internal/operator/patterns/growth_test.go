@@ -129,6 +129,18 @@ func TestLimitsOfStepsOnOneKeyTakeLinearWork(t *testing.T) {
 	}
 }
 
+func TestSequencesOnOneKeyTakeLinearWork(t *testing.T) {
+	a, pair := pattern.Begin("a", isA), pattern.Begin("b", isB).FollowedBy("c", isC)
+	expectLinear(t, []growthCase{
+		{pattern.BeginSequence(pair).Times(3).FollowedBy("a", isA), "bc* a", true},
+		{pattern.BeginSequence(pair).Between(1, 3).FollowedBy("a", isA).SkipPastLast(), "bc* x* a", false},
+		{a.FollowedBySequence(pair).Optional().FollowedBy("x", isX), "a* bc* x", true},
+		{a.FollowedBySequence(pair).OneOrMore().Until(isX).Next("end", never), "a bc* x bc*", false},
+		{a.FollowedBySequence(pair).OneOrMore().FollowedBy("x", isX).SkipToNext(), "a bc*", false},
+		{pattern.BeginSequence(failures.Greedy().FollowedBy("b", isB)).FollowedBy("c", isC), "a*", false},
+	})
+}
+
 // Each b extends every partial match, so the work is not linear. The results of that work are pruned.
 func TestDuplicatePartialMatchesArePruned(t *testing.T) {
 	c := growthCase{guessed.FollowedBy("c", isC).SkipPastLast(), "ab* c", false}

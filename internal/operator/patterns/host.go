@@ -34,8 +34,8 @@ func (o *matchOp) Is(step int) bool {
 	return o.holds(func() bool { return o.captured.is(o.steps[step].Is) })
 }
 
-func (o *matchOp) Until(step int) bool {
-	return o.holds(func() bool { return o.captured.is(o.steps[step].Until) })
+func (o *matchOp) Until(condition any) bool {
+	return o.holds(func() bool { return o.captured.is(condition) })
 }
 
 func (o *matchOp) Where(step int, earlier matcher.Chain) bool {
@@ -47,8 +47,8 @@ func (o *matchOp) Where(step int, earlier matcher.Chain) bool {
 	return true
 }
 
-func (o *matchOp) UntilWhere(step int, earlier matcher.Chain) bool {
-	return o.test(o.steps[step].UntilWhere, earlier)
+func (o *matchOp) UntilWhere(condition any, earlier matcher.Chain) bool {
+	return o.test(condition, earlier)
 }
 
 func (o *matchOp) test(condition any, earlier matcher.Chain) bool {

@@ -84,15 +84,15 @@ func newHost(t *testing.T, p pattern.Pattern[event], timeouts bool) *host {
 	return h
 }
 
-func (h *host) Is(step int) bool    { return h.steps[step].Is.(func(event) bool)(h.current) }
-func (h *host) Until(step int) bool { return h.steps[step].Until.(func(event) bool)(h.current) }
+func (h *host) Is(step int) bool         { return h.steps[step].Is.(func(event) bool)(h.current) }
+func (h *host) Until(condition any) bool { return condition.(func(event) bool)(h.current) }
 
 func (h *host) Where(step int, earlier matcher.Chain) bool {
 	return !slices.ContainsFunc(h.steps[step].Where, func(where any) bool { return !h.test(where, earlier) })
 }
 
-func (h *host) UntilWhere(step int, earlier matcher.Chain) bool {
-	return h.test(h.steps[step].UntilWhere, earlier)
+func (h *host) UntilWhere(condition any, earlier matcher.Chain) bool {
+	return h.test(condition, earlier)
 }
 
 func (h *host) test(condition any, earlier matcher.Chain) bool {
@@ -223,7 +223,7 @@ func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 		p.Within *= 1 + r.Int64N(3)
 		for i := range p.Steps {
 			p.Steps[i].Within *= 1 + r.Int64N(3)
-			if s := &p.Steps[i]; s.Varies() {
+			if s := &p.Steps[i]; s.Varies() && s.Sequence == nil {
 				s.Max *= 1 + r.IntN(3)
 			}
 		}

@@ -62,7 +62,7 @@ func (o *matchOp) openQueue() error {
 	o.queue, o.In[0].Receive = newQueue(recordlog.Memory{Arena: o.Cursor.Arena, State: o.waiting.Field()}), o.receive
 	o.newestStored, o.restoredUntil = math.MinInt64, math.MinInt64
 	// A record must be diverted only once. The check of the input has tried the first step already.
-	o.screens = o.spec.plain && !(o.Context.Diverts() && o.steps[0].Optional)
+	o.screens = o.spec.plain && (!o.Context.Diverts() || o.spec.program.HasOneBeginning())
 	if r := o.Context.Restore; r != nil {
 		o.newestStored = math.MaxInt64
 		if r.MaxEventTime != nil {

@@ -15,6 +15,7 @@ import (
 func TestExamples(t *testing.T) {
 	a, b := pattern.Begin("a", isA), pattern.Begin("b", isB)
 	run, limit := b.OneOrMore().Consecutive().Next("c", isC), 10*time.Millisecond
+	pairs := pattern.BeginSequence(a.FollowedBy("b", isB))
 	const gap = 3 * time.Millisecond
 	for _, c := range []struct {
 		pattern     pattern.Pattern[event]
@@ -44,6 +45,12 @@ func TestExamples(t *testing.T) {
 		{a.Times(3).StepWithin(gap), "axxaaxa", "a4 a5 a7"},
 		{a.FollowedBy("b", isB).NotFollowedBy("c", isC).StepWithin(gap), "abxcabxxc", "a5 b6"},
 		{a.AtLeast(2).Greedy().StepWithin(gap).NotFollowedBy("end", never).StepWithin(gap).SkipPastLast(), "aaxaxxaxxaa", "a1 a2 a4, a10 a11"},
+		{pairs.Times(2), "abxab", "a1 b2 a4 b5"},
+		{pairs.Times(2).Consecutive(), "abxabab", "a4 b5 a6 b7"},
+		{pairs.OneOrMore().Next("c", isC), "ababc", "a1 b2 a3 b4 c5, a3 b4 c5"},
+		{pairs.AtLeast(2).Until(isC), "abacbabab", "a6 b7 a8 b9"},
+		{a.FollowedBySequence(b.Next("c", isC)).Optional().FollowedBy("any", pattern.Any), "abcx", "a1 any2, a1 b2 c3 any4"},
+		{pattern.BeginSequence(a.OneOrMore()).Between(1, 2).Next("b", isB).SkipToLast("a"), "aab", "a1 a2 b3, a2 b3"},
 
 		// Flink gives other results for these.
 		{a.NotNext("b", isB).FollowedBy("c", isC).Optional(), "abax", "a3"},
@@ -80,6 +87,23 @@ func TestConditionsSeeEarlierCaptures(t *testing.T) {
 	}
 }
 
+func TestConditionsSeeAllRepetitionsOfASequence(t *testing.T) {
+	var seen []int
+	calls := 0
+	pair := pattern.Begin("a", isA).Next("b", func(e event) bool { calls++; return isB(e) })
+	p := pattern.BeginSequence(pair).AtLeast(4).Next("c", isC).Where(func(_ event, earlier pattern.Captures[event]) bool {
+		seen = []int{earlier.First("a").ID, earlier.Last("a").ID, earlier.Count("a"), earlier.All("b")[1].ID}
+		return true
+	})
+	h := patterntest.NewHarness(t, p, false)
+	h.PushKinds(1, "ababababc")
+	h.End()
+	h.Expect("a1 b2 a3 b4 a5 b6 a7 b8 c9")
+	if want := []int{1, 7, 4, 4}; !slices.Equal(seen, want) || calls != 4 {
+		t.Errorf("Where saw %v, want %v; the condition of b ran %d times for 4 records", seen, want, calls)
+	}
+}
+
 func TestConditionThatNamesNoRecordFailsTheJob(t *testing.T) {
 	for step, want := range map[string]string{"typo": `the pattern has no step "typo"`, "a": `no record is captured for step "a"`} {
 		h := patterntest.NewHarness(t, pattern.Begin("a", isA).Where(func(_ event, earlier pattern.Captures[event]) bool {
@@ -110,6 +134,10 @@ func TestDescription(t *testing.T) {
 		FollowedByAny("d", isA).Between(0, 3).Combinations().FollowedBy("e", isA).Within(time.Minute).SkipToLast("d")
 	equal(t, "description", []string{p.String()}, `Begin("a").AtLeast(1).Consecutive().Greedy().Until().NotNext("b").NotFollowedBy("c").`+
 		`FollowedByAny("d").Between(1, 3).Optional().Combinations().FollowedBy("e").Within(1m0s).SkipToLast("d")`)
+	p = pattern.BeginSequence(pattern.Begin("a", isA).NextSequence(pattern.Begin("b", isB)).Optional()).Times(2).
+		FollowedBy("c", isC).StepWithin(time.Second).BreakTies(patterntest.CompareEvents)
+	equal(t, "description", []string{p.String()},
+		`BeginSequence(Begin("a").NextSequence(Begin("b")).Optional()).Times(2).FollowedBy("c").StepWithin(1s)`)
 }
 
 // The step "errors" accepts the records b and x, and x ends it.

@@ -179,6 +179,7 @@ func otherFeatures() []feature {
 			p := start.NotFollowedBy("end", record.deleted).StepWithin(life)
 			return stream.Match(stream.KeyBy(in, byRecord), "op", p, startOf)
 		}),
+		operator("pattern with a sequence", match(byPair, pattern.BeginSequence(start).OneOrMore().FollowedBy("end", record.odd))),
 		operator("pattern of an absence", match(byRecord, start.NotFollowedBy("end", record.deleted))),
 	})...)
 }

@@ -300,6 +300,7 @@ func sequenceChanges() map[string][]change {
 			{match(aThenB.BreakTies(aFirst)), match(aThenB), "a1 w1 b2 | a2 w2", "a1-b2@2", ""},
 		},
 		"The steps or the skip strategy of a pattern": {
+			refused(match(aThenB), match(pattern.BeginSequence(aThenB)), rebuild),
 			refused(match(aThenB), match(aThenB.Times(2)), rebuild),
 			refused(within(ms), match(aThenB.Within(ms)), rebuild),
 		},

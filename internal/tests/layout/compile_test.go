@@ -26,7 +26,7 @@ func TestFunctionsPerUnit(t *testing.T) {
 	for _, k := range []unitKind{
 		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 870},
 		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 550},
-		{"patterns", "codec connector/kafka pattern stream watermark", `import "time"`, 650},
+		{"patterns", "codec connector/kafka pattern stream watermark", `import "time"`, 675},
 	} {
 		n := functionsOf(t, k, 2) - functionsOf(t, k, 1)
 		if n < 100 || n > k.limit {

@@ -25,7 +25,7 @@ func compareWithPatternModel(t *testing.T, seed uint64) {
 	const keys = 2
 	r := rand.New(rand.NewPCG(seed, 0))
 	p, records := patterntest.Random(r), 36
-	if slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Inner == "Combinations" }) {
+	if p.Explodes() {
 		records = 14
 	}
 	backend := func() streamtest.SharedOption {

@@ -22,7 +22,7 @@ func (v record) event() patterntest.Event {
 
 func drawPattern(r *rand.Rand) operator {
 	// The number of matches must stay small, even with several records in each millisecond.
-	explodes := func(s patterntest.Step) bool { return s.Inner == "Combinations" }
+	explodes := func(s patterntest.Step) bool { return s.Inner == "Combinations" || s.Sequence != nil }
 	p := patterntest.Random(r)
 	for p.Within == 0 || len(p.Steps) > 3 || slices.ContainsFunc(p.Steps, explodes) {
 		p = patterntest.Random(r)

@@ -25,6 +25,7 @@ const (
 	never    = moment(math.MaxInt64)
 )
 
+// capture has the indexes of a record and of a named step.
 type capture struct{ record, step int }
 
 // sequence is a partial match that waits from a moment until another, or a match complete at from.
@@ -38,6 +39,8 @@ func (s sequence) first() int { return s.captures[0].record }
 
 type patternModel struct {
 	Pattern
+	// named has the steps without the sequences around them.
+	named             []Step
 	records           []TimedEvent
 	partials, matches []sequence
 }
@@ -57,7 +60,7 @@ func (m *patternModel) deadline(record int, limit int64) moment {
 func (m *patternModel) earlier(captures []capture) func(string) []Event {
 	return func(step string) (events []Event) {
 		for _, c := range captures {
-			if m.Steps[c.step].Name == step {
+			if m.named[c.step].Name == step {
 				events = append(events, m.records[c.record].Event)
 			}
 		}
@@ -65,113 +68,99 @@ func (m *patternModel) earlier(captures []capture) func(string) []Event {
 	}
 }
 
-func (m *patternModel) satisfies(captures []capture, step, record int) bool {
-	return m.Steps[step].Satisfied(m.records[record].Event, m.earlier(captures))
+func (m *patternModel) satisfies(captures []capture, p *place, record int) bool {
+	return p.step().Satisfied(m.records[record].Event, m.earlier(captures))
 }
 
-func (m *patternModel) ends(captures []capture, step, record int) bool {
-	s := m.Steps[step]
-	return s.Until.Has(m.records[record].Event) && len(m.earlier(captures)(s.Name)) >= s.UntilAfter
+// ends reports whether a record satisfies the Until of a step or of a sequence around it.
+func (m *patternModel) ends(captures []capture, p *place, record int) bool {
+	for ; p != nil; p = p.outer {
+		if s := p.step(); s.Until.Has(m.records[record].Event) && len(m.earlier(captures)(s.Name)) >= s.UntilAfter {
+			return true
+		}
+	}
+	return false
 }
 
 // hasEnded reports whether a record after the captures, up to the given one, ends a step.
-func (m *patternModel) hasEnded(captures []capture, step, record int) bool {
+func (m *patternModel) hasEnded(captures []capture, p *place, record int) bool {
 	from := record
 	if len(captures) > 0 {
 		from = captures[len(captures)-1].record + 1
 	}
 	for k := from; k <= record; k++ {
-		if m.ends(captures, step, k) {
+		if m.ends(captures, p, k) {
 			return true
 		}
 	}
 	return false
 }
 
-// reserved reports whether a greedy step in [from, to) keeps a record from the steps after it.
-func (m *patternModel) reserved(captures []capture, from, to, record int) bool {
-	for g := from; g < to; g++ {
-		if s := m.Steps[g]; s.Greedy && s.Varies() && m.satisfies(captures, g, record) && !m.hasEnded(captures, g, record) {
-			return true
-		}
-	}
-	return false
+// reserved reports whether one of some steps is greedy, and keeps a record from the steps after it.
+func (m *patternModel) reserved(captures []capture, record int, steps ...*place) bool {
+	return slices.ContainsFunc(steps, func(p *place) bool {
+		return p.step().Greedy && p.step().Varies() && m.satisfies(captures, p, record) && !m.hasEnded(captures, p, record)
+	})
 }
 
-// following returns the negated steps after a step, and the steps that can capture next. The index
-// len(m.Steps) is the end of the pattern.
-func (m *patternModel) following(step int) (negated, targets []int) {
-	for j := step + 1; j < len(m.Steps); j++ {
-		if m.Steps[j].Negated() {
-			negated = append(negated, j)
-		} else {
-			targets = append(targets, j)
-			if !m.Steps[j].Optional {
-				return negated, targets
-			}
-		}
-	}
-	return negated, append(targets, len(m.Steps))
+// extend returns the captures with a further record of a step.
+func (m *patternModel) extend(captures []capture, p *place, record int) []capture {
+	step := slices.IndexFunc(m.named, func(s Step) bool { return s.Name == p.step().Name })
+	return append(slices.Clip(captures), capture{record, step})
 }
 
-// explore lists all that follows from a sequence of captures. If doomed is true, the last record is
-// forbidden, and the sequence counts only if it is a match already.
-func (m *patternModel) explore(captures []capture, doomed bool) {
-	last := captures[len(captures)-1]
-	s, end := m.Steps[last.step], len(m.Steps)
-	count := len(m.earlier(captures)(s.Name))
-	negated, targets := m.following(last.step)
-	byTimeout := targets[0] == end && m.Steps[end-1].Link == "NotFollowedBy"
-	needsNext := len(negated) > 0 && m.Steps[negated[0]].Link == "NotNext"
-	self := sequence{captures: captures, from: m.momentOf(last.record)}
-	if count < s.Min {
-		targets = nil
-	} else if n := len(targets) - 1; targets[n] == end && !byTimeout && !needsNext {
-		m.matches, targets = append(m.matches, self), targets[:n]
-	}
-	later := slices.Clip(targets)
-	if s.Min > 0 && (s.Max == 0 || count < s.Max) {
-		targets = append(targets, last.step)
+// explore lists all that follows from a sequence of captures, of which the last count belong to the step at a place. If
+// doomed is true, the last record is forbidden, and the sequence counts only if it is a match already.
+func (m *patternModel) explore(captures []capture, at *place, count int, doomed bool) {
+	last, s := captures[len(captures)-1].record, at.step()
+	var next successors
+	next.leave(at, nil, nil)
+	needsNext := slices.ContainsFunc(next.negated, func(p *place) bool { return p.step().Link == "NotNext" })
+	self := sequence{captures: captures, from: m.momentOf(last)}
+	var later []target
+	for _, t := range next.targets {
+		switch {
+		case count < s.Min:
+		case t.isEnd() && !t.byTimeout() && !needsNext:
+			m.matches = append(m.matches, self)
+		default:
+			later = append(later, t)
+		}
 	}
 	if doomed {
 		return
 	}
-	deadlineOf := func(target int) moment {
-		var limit int64
-		if target < end || m.Steps[end-1].Negated() {
-			limit = m.Steps[min(target, end-1)].Within
-		}
-		return min(m.deadline(captures[0].record, m.Within), m.deadline(last.record, limit))
+	targets := slices.Clip(later)
+	if s.canRepeat(count) {
+		targets = append(targets, target{place: at, link: innerLink(s), repeats: true})
+	}
+	deadlineOf := func(t target) moment {
+		return min(m.deadline(captures[0].record, m.Within), m.deadline(last, cmp.Or(t.place, t.negated).limit()))
+	}
+	forbids := func(link string, record int) bool {
+		return slices.ContainsFunc(next.negated, func(p *place) bool { return p.step().Link == link && m.satisfies(captures, p, record) })
 	}
 	timeout := moment(math.MinInt64)
-	forbids := func(link string, record int) bool {
-		return slices.ContainsFunc(negated, func(j int) bool { return m.Steps[j].Link == link && m.satisfies(captures, j, record) })
-	}
-	for _, target := range targets {
-		deadline := deadlineOf(target)
-		stop, ended, k := deadline, false, last.record+1
+	for _, t := range targets {
+		deadline := deadlineOf(t)
+		stop, k := deadline, last+1
 		for ; k < len(m.records) && m.momentOf(k) < deadline && stop == deadline; k++ {
-			ended = ended || m.ends(captures, last.step, k)
-			repeats := !ended && m.reserved(captures, last.step, last.step+1, k)
-			hasLater := slices.ContainsFunc(later, func(target int) bool { return m.momentOf(k) < deadlineOf(target) })
-			wrongNext := k == last.record+1 && hasLater && !repeats && forbids("NotNext", k)
+			repeats := m.reserved(captures, k, at)
+			hasLater := slices.ContainsFunc(later, func(t target) bool { return m.momentOf(k) < deadlineOf(t) })
+			wrongNext := k == last+1 && hasLater && !repeats && forbids("NotNext", k)
 			forbidden := wrongNext || forbids("NotFollowedBy", k)
 			waits := false
 			switch {
-			case target == last.step:
-				takes := !ended && m.satisfies(captures, target, k)
-				if takes {
-					m.explore(append(slices.Clip(captures), capture{k, target}), forbidden)
+			case t.repeats:
+				if !m.ends(captures, at, k) {
+					waits = m.offer(captures, t, count+1, k, forbidden)
 				}
-				waits = !ended && (s.Inner == "Combinations" || s.Inner == "" && !takes)
-			case repeats || wrongNext || m.reserved(captures, last.step+1, target, k):
-			case target < end:
-				satisfied := m.satisfies(captures, target, k)
-				if satisfied && !m.ends(captures, target, k) {
-					m.explore(append(slices.Clip(captures), capture{k, target}), forbidden)
+			case repeats || wrongNext || m.reserved(captures, k, t.passed...):
+			case !t.isEnd():
+				if !m.ends(captures, t.outer, k) {
+					waits = m.offer(captures, t, 1, k, forbidden)
 				}
-				waits = m.Steps[target].Link == "FollowedByAny" || m.Steps[target].Link == "FollowedBy" && !satisfied
-			case byTimeout:
+			case t.byTimeout():
 				waits = true
 			case !forbidden:
 				m.matches = append(m.matches, sequence{captures: captures, from: m.momentOf(k)})
@@ -184,7 +173,7 @@ func (m *patternModel) explore(captures []capture, doomed bool) {
 		if stop != deadline || stop == never {
 			continue
 		}
-		if target == end && byTimeout && (!needsNext || k > last.record+1) {
+		if t.byTimeout() && (!needsNext || k > last+1) {
 			m.matches = append(m.matches, sequence{captures: captures, from: deadline})
 		} else {
 			timeout = max(timeout, deadline)
@@ -192,6 +181,16 @@ func (m *patternModel) explore(captures []capture, doomed bool) {
 	}
 	self.timesOut = timeout == self.until
 	m.partials = append(m.partials, self)
+}
+
+// offer explores the capture of a record as the count-th of a target, if that is possible. It reports whether the
+// target can also capture a later record instead.
+func (m *patternModel) offer(captures []capture, t target, count, record int, doomed bool) (waits bool) {
+	satisfied := m.satisfies(captures, t.place, record)
+	if satisfied && !m.ends(captures, t.place, record) {
+		m.explore(m.extend(captures, t.place, record), t.place, count, doomed)
+	}
+	return t.link == "FollowedByAny" || (t.link == "FollowedBy" && !satisfied)
 }
 
 // compareMatches orders matches by first record, by completion, and then by the first capture in which
@@ -207,14 +206,14 @@ func compareMatches(a, b sequence) int {
 func (m *patternModel) text(s sequence, at int64) string {
 	var parts []string
 	for _, c := range s.captures {
-		parts = append(parts, fmt.Sprint(m.Steps[c.step].Name, m.records[c.record].ID))
+		parts = append(parts, fmt.Sprint(m.named[c.step].Name, m.records[c.record].ID))
 	}
 	return fmt.Sprintf("%s @%d", strings.Join(parts, " "), at)
 }
 
 // resume returns the first record with which a match after s may begin.
 func (m *patternModel) resume(s sequence) int {
-	named := slices.DeleteFunc(slices.Clone(s.captures), func(c capture) bool { return m.Steps[c.step].Name != m.SkipTo })
+	named := slices.DeleteFunc(slices.Clone(s.captures), func(c capture) bool { return m.named[c.step].Name != m.SkipTo })
 	switch {
 	case m.Skip == "SkipToNext":
 		return s.first() + 1
@@ -240,13 +239,15 @@ func (p Pattern) Compare(a, b TimedEvent) int {
 // watermark is the last before the end of the input.
 func ExpectedMatches(p Pattern, records []TimedEvent, watermark int64) (matches, timedOut []string) {
 	m := &patternModel{Pattern: p, records: records}
+	m.named = slices.DeleteFunc(p.AllSteps(), func(s Step) bool { return s.Sequence != nil })
 	slices.SortStableFunc(records, p.Compare)
 	moments := []moment{never}
-	_, first := m.following(-1)
+	var first successors
+	first.enter(&place{steps: p.Steps}, "Begin", nil)
 	for k := range records {
-		for _, step := range first {
-			if m.satisfies(nil, step, k) && !m.ends(nil, step, k) && !m.reserved(nil, 0, step, k) {
-				m.explore([]capture{{k, step}}, false)
+		for _, t := range first.targets {
+			if !m.reserved(nil, k, t.passed...) {
+				m.offer(nil, t, 1, k, false)
 			}
 		}
 	}

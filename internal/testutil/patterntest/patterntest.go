@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -40,6 +41,9 @@ type Step struct {
 	UntilAfter int
 	// Within is the argument of StepWithin in milliseconds, or 0.
 	Within int64
+	// Sequence has the steps of a sequence, of which the first has the link "Begin". Name is then that of the first
+	// step, whose records UntilAfter counts.
+	Sequence []Step
 }
 
 // SumLimit is the bound of Step.Sums.
@@ -82,7 +86,24 @@ type Pattern struct {
 
 // TimesOut reports whether the pattern or one of its steps has a time limit.
 func (p Pattern) TimesOut() bool {
-	return p.Within > 0 || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Within > 0 })
+	return p.Within > 0 || p.Has(func(s Step) bool { return s.Within > 0 })
+}
+
+// Explodes reports whether the number of partial matches can grow exponentially.
+func (p Pattern) Explodes() bool {
+	return p.Has(func(s Step) bool { return s.Inner == "Combinations" || (s.Sequence != nil && s.Max == 0 && s.Min > 0) })
+}
+
+// Has reports whether any step or sequence satisfies is.
+func (p Pattern) Has(is func(Step) bool) bool { return slices.ContainsFunc(p.AllSteps(), is) }
+
+// AllSteps returns the steps at all depths, each sequence before its steps.
+func (p Pattern) AllSteps() (all []Step) {
+	for _, s := range p.Steps {
+		all = append(all, s)
+		all = append(all, Pattern{Steps: s.Sequence}.AllSteps()...)
+	}
+	return all
 }
 
 // CompareEvents orders records by kind. It leaves many ties to the order of arrival.
@@ -94,7 +115,7 @@ func randomKinds(r *rand.Rand) KindSet {
 	return 1<<r.IntN(Kinds) | pick[KindSet](r, 0, 1)<<r.IntN(Kinds)
 }
 
-// Random returns a valid pattern of one to five steps.
+// Random returns a valid pattern of one to five steps, which may form sequences.
 func Random(r *rand.Rand) Pattern {
 	var p Pattern
 	var positive []string
@@ -137,7 +158,40 @@ func Random(r *rand.Rand) Pattern {
 		}
 	}
 	p.BreakTies = r.IntN(4) == 0
+	for range pick(r, 0, 0, 0, 1, 1, 2, 3) {
+		nested := p
+		nested.Steps = withSequence(r, p.Steps)
+		if _, errs := matcher.Compile(matcher.Builder(nested.Build())); len(errs) == 0 {
+			p = nested
+		}
+	}
 	return p
+}
+
+// withSequence returns a copy of steps in which some, at any depth, have become a sequence. It may be invalid.
+func withSequence(r *rand.Rand, steps []Step) []Step {
+	steps = slices.Clone(steps)
+	from := r.IntN(len(steps))
+	first := &steps[from]
+	if first.Sequence != nil && r.IntN(2) == 0 {
+		first.Sequence = withSequence(r, first.Sequence)
+		return steps
+	}
+	if first.Negated() {
+		return steps
+	}
+	to := min(from+pick(r, 1, 2, 2, 3), len(steps))
+	s := Step{Name: first.Name, Link: first.Link, Sequence: slices.Clone(steps[from:to])}
+	s.Sequence[0].Link = "Begin"
+	randomRepetition(r, &s)
+	if s.Min == 0 { // A sequence is repeated more often than a step.
+		randomRepetition(r, &s)
+	}
+	s.Greedy = false
+	if r.IntN(8) == 0 {
+		s.Within = 1 + r.Int64N(8)
+	}
+	return slices.Replace(steps, from, to, s)
 }
 
 // randomLimits gives a time limit to about half of the steps that can have one.
@@ -170,15 +224,7 @@ func (p Pattern) Build() pattern.Pattern[Event] { return BuildFor(p, func(e Even
 
 // BuildFor is Build for records of another type, whose conditions see the result of event.
 func BuildFor[T any](p Pattern, event func(T) Event) pattern.Pattern[T] {
-	var b pattern.Pattern[T]
-	for _, s := range p.Steps {
-		add := map[string]func(string, func(T) bool) pattern.Pattern[T]{
-			"Begin": pattern.Begin[T], "Next": b.Next, "FollowedBy": b.FollowedBy, "FollowedByAny": b.FollowedByAny,
-			"NotNext": b.NotNext, "NotFollowedBy": b.NotFollowedBy,
-		}[s.Link]
-		b = add(s.Name, func(v T) bool { return s.Is.Has(event(v)) })
-		b = refine(s, b, event)
-	}
+	b := buildSteps(p.Steps, event)
 	if p.Within > 0 {
 		b = b.Within(time.Duration(p.Within) * time.Millisecond)
 	}
@@ -194,6 +240,26 @@ func BuildFor[T any](p Pattern, event func(T) Event) pattern.Pattern[T] {
 		return b.SkipToFirst(p.SkipTo)
 	case "SkipToLast":
 		return b.SkipToLast(p.SkipTo)
+	}
+	return b
+}
+
+func buildSteps[T any](steps []Step, event func(T) Event) (b pattern.Pattern[T]) {
+	for _, s := range steps {
+		if s.Sequence != nil {
+			add := map[string]func(pattern.Pattern[T]) pattern.Pattern[T]{
+				"Begin": pattern.BeginSequence[T], "Next": b.NextSequence, "FollowedBy": b.FollowedBySequence,
+				"FollowedByAny": b.FollowedByAnySequence,
+			}[s.Link]
+			b = add(buildSteps(s.Sequence, event))
+		} else {
+			add := map[string]func(string, func(T) bool) pattern.Pattern[T]{
+				"Begin": pattern.Begin[T], "Next": b.Next, "FollowedBy": b.FollowedBy, "FollowedByAny": b.FollowedByAny,
+				"NotNext": b.NotNext, "NotFollowedBy": b.NotFollowedBy,
+			}[s.Link]
+			b = add(s.Name, func(v T) bool { return s.Is.Has(event(v)) })
+		}
+		b = refine(s, b, event)
 	}
 	return b
 }

@@ -74,6 +74,8 @@ func buildWaitingJob(j *stream.Job, gate *jobtest.Gate) {
 	keyOf := func(key string, _ pattern.Match[string]) string { return key }
 	end("match", stream.Match(in, "match", unlimited, keyOf))
 	end("limited", stream.Match(in, "limited", unlimited.StepWithin(time.Hour), keyOf))
+	repeated := pattern.BeginSequence(pattern.Begin("a", is("a"))).Between(1, 2).FollowedBy("b", is("b"))
+	end("sequence", stream.Match(in, "sequence", repeated, keyOf))
 	end("not-next", stream.Match(in, "not-next", pattern.Begin("a", is("a")).NotNext("b", is("b")), keyOf))
 }
 

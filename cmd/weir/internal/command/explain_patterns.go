@@ -76,7 +76,9 @@ func (k *keyState) nextSteps(matches patternMatches) string {
 		} else {
 			unlimited = true
 		}
-		awaited = append(awaited, what)
+		if !slices.Contains(awaited, what) { // Several repetitions of a sequence can wait for the same step.
+			awaited = append(awaited, what)
+		}
 	}
 	for i, step := range steps {
 		if matches.waiting>>i&1 == 1 {

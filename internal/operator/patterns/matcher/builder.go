@@ -51,6 +51,29 @@ type Step struct {
 	// UntilWhere also take the earlier captures. A record must satisfy Is and all of Where.
 	Is, Until, UntilWhere any
 	Where                 []any
+	// Sequence has the steps of a sequence, which has no Name, Is or Where of its own. It is nil in a Program.
+	Sequence []Step
+
+	// Only the steps of a Program have the following fields; see unroll.go.
+
+	// copies is the set of the steps with this name.
+	copies uint64
+	// floor is the first step of the outermost sequence around the step, or else the step itself. No capture of an
+	// earlier step follows a capture of this one.
+	floor int
+	// stops and stopsWhere hold the Until and UntilWhere of the sequences around the step.
+	stops, stopsWhere []any
+}
+
+// label names a step or a sequence in errors.
+func (s *Step) label() string {
+	if s.Sequence == nil {
+		return fmt.Sprintf("step %q", s.Name)
+	}
+	for s.Sequence != nil {
+		s = &s.Sequence[0]
+	}
+	return fmt.Sprintf("sequence that begins with %q", s.Name)
 }
 
 // SkipKind selects the partial matches that a match discards.
@@ -104,6 +127,30 @@ func (b Builder) add(link Link, name string, is any, isNil bool) Builder {
 	return b
 }
 
+// AddSequence appends the steps of inner as one step.
+func (b Builder) AddSequence(link Link, inner Builder) Builder {
+	if len(b.steps) == 0 {
+		b = b.failf("%vSequence: a pattern starts with pattern.Begin", link)
+	}
+	return b.addSequence(link, inner)
+}
+
+// BeginSequence returns a pattern whose only step is the sequence of the steps of inner.
+func BeginSequence(inner Builder) Builder { return Builder{}.addSequence(Next, inner) }
+
+func (b Builder) addSequence(link Link, inner Builder) Builder {
+	b.errs = slices.Concat(b.errs, inner.errs)
+	if len(inner.steps) == 0 {
+		return b.failf("a sequence has no steps; create it with pattern.Begin")
+	}
+	s := Step{Link: link, Min: 1, Max: 1, Inner: FollowedBy, Sequence: inner.steps}
+	if inner.within != 0 || inner.skip != NoSkip || inner.compare != nil {
+		b = b.failf("%s: Within, BreakTies and skip strategies apply to a whole pattern; call them on the outermost one", s.label())
+	}
+	b.steps = append(slices.Clip(b.steps), s)
+	return b
+}
+
 // change applies f to a copy of the last step. method names the caller in errors.
 func (b Builder) change(method string, f func(s *Step) error) Builder {
 	if len(b.steps) == 0 {
@@ -112,7 +159,7 @@ func (b Builder) change(method string, f func(s *Step) error) Builder {
 	b.steps = slices.Clone(b.steps)
 	s := &b.steps[len(b.steps)-1]
 	if err := f(s); err != nil {
-		return b.failf("step %q: %s: %w", s.Name, method, err)
+		return b.failf("%s: %s: %w", s.label(), method, err)
 	}
 	return b
 }
@@ -127,8 +174,11 @@ var (
 // Where adds a condition to the last step.
 func (b Builder) Where(where any, isNil bool) Builder {
 	return b.change("Where", func(s *Step) error {
-		if isNil {
+		switch {
+		case isNil:
 			return errNil
+		case s.Sequence != nil:
+			return errors.New("a sequence has no condition of its own; give it to one of its steps")
 		}
 		s.Where = append(slices.Clip(s.Where), where)
 		return nil
@@ -184,7 +234,10 @@ func (b Builder) Inner(method string, link Link) Builder {
 // Greedy makes the last step greedy.
 func (b Builder) Greedy() Builder {
 	return b.change("Greedy", func(s *Step) error {
-		if !s.Repeated {
+		switch {
+		case s.Sequence != nil:
+			return errors.New("a sequence cannot be greedy; a skip strategy can discard its shorter repetitions")
+		case !s.Repeated:
 			return errNotRepeated
 		}
 		s.Greedy = true
@@ -211,11 +264,17 @@ func (b Builder) Until(method string, until, untilWhere any, isNil bool) Builder
 
 func (s *Step) hasUntil() bool { return s.Until != nil || s.UntilWhere != nil }
 
+// canStop reports whether a sequence around the step has Until or UntilWhere.
+func (s *Step) canStop() bool { return len(s.stops)+len(s.stopsWhere) > 0 }
+
+// isCopied reports whether the step is in a repeated sequence.
+func (s *Step) isCopied() bool { return s.copies&(s.copies-1) != 0 }
+
 // reserves reports whether the step is greedy and has a choice of how many records to capture.
 func (s *Step) reserves() bool { return s.Greedy && s.Min < s.Max }
 
 // readsCaptures reports whether a condition of the step can differ between partial matches.
-func (s *Step) readsCaptures() bool { return len(s.Where) > 0 || s.UntilWhere != nil }
+func (s *Step) readsCaptures() bool { return len(s.Where)+len(s.stopsWhere) > 0 || s.UntilWhere != nil }
 
 func isLimit(d time.Duration) bool { return d > 0 && d%time.Millisecond == 0 }
 

@@ -65,11 +65,15 @@ func (c Chain) Backward() iter.Seq2[RecordID, Capture] {
 	}
 }
 
-// nodesOf is nodes for one step.
+// nodesOf is nodes for all copies of one step.
 func (c Chain) nodesOf(step int) iter.Seq[node] {
+	s := &c.matcher.program.Steps[step]
 	return func(yield func(node) bool) {
 		for n := range c.nodes() {
-			if int(n.Step) < step || int(n.Step) == step && !yield(n) {
+			if int(n.Step) < s.floor {
+				return
+			}
+			if s.copies&(1<<n.Step) != 0 && !yield(n) {
 				return
 			}
 		}
@@ -105,9 +109,13 @@ func (c Chain) Last(step int) (last RecordID, ok bool) {
 
 // Count returns the number of records of a step.
 func (c Chain) Count(step int) int {
-	var start, end int32
+	var count int32
 	for n := range c.nodesOf(step) {
-		start, end = n.Position, max(end, n.Position+1)
+		if n.id.isSpan() {
+			count += n.Position - c.matcher.nodeBefore(n).Position
+		} else {
+			count++
+		}
 	}
-	return int(end - start)
+	return int(count)
 }

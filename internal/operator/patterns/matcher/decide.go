@@ -1,6 +1,9 @@
 package matcher
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // effect is what the current record does to a partial match.
 type effect struct {
@@ -66,11 +69,15 @@ func (m *Matcher) offer(p *Partial, to *successors, earlier Chain) (waiting, cap
 	for rest := p.Waiting & to.steps &^ endBit; rest != 0; rest &= rest - 1 {
 		step := bits.TrailingZeros64(rest)
 		bit := uint64(1) << step
+		s := &m.program.Steps[step]
+		if s.canStop() && m.isStopped(step, earlier) {
+			continue
+		}
 		satisfied := m.satisfies(step, earlier)
 		if satisfied && !m.ends(step, earlier) {
 			captures |= bit
 		}
-		if keepsWaiting(m.program.Steps[step].Link, satisfied) {
+		if keepsWaiting(s.Link, satisfied) {
 			waiting |= bit
 		}
 	}
@@ -85,17 +92,17 @@ func keepsWaiting(link Link, satisfied bool) bool {
 // results holds the results of one kind of condition, as sets of steps.
 type results struct{ known, satisfied uint64 }
 
-func (r *results) set(step int, satisfied bool) {
-	r.known |= 1 << step
+func (r *results) set(steps uint64, satisfied bool) {
+	r.known |= steps
 	if satisfied {
-		r.satisfied |= 1 << step
+		r.satisfied |= steps
 	}
 }
 
 // satisfies reports whether the current record satisfies the conditions of a step.
 func (m *Matcher) satisfies(step int, earlier Chain) bool {
 	if m.is.known&(1<<step) == 0 && !m.undecided {
-		m.is.set(step, m.host.Is(step))
+		m.is.set(m.program.Steps[step].copies, m.host.Is(step))
 	}
 	return m.is.satisfied&(1<<step) != 0 && (len(m.program.Steps[step].Where) == 0 || m.canRead(earlier) && m.host.Where(step, earlier))
 }
@@ -109,16 +116,31 @@ func (m *Matcher) satisfiesAny(steps uint64, earlier Chain) bool {
 	return false
 }
 
-// ends reports whether the current record ends the repetition of a step.
+// ends reports whether the current record ends the repetition of a step, or a sequence around it.
 func (m *Matcher) ends(step int, earlier Chain) bool {
 	s := &m.program.Steps[step]
+	if s.canStop() && m.isStopped(step, earlier) {
+		return true
+	}
 	if s.Until == nil {
-		return s.UntilWhere != nil && m.canRead(earlier) && m.host.UntilWhere(step, earlier)
+		return s.UntilWhere != nil && m.canRead(earlier) && m.host.UntilWhere(s.UntilWhere, earlier)
 	}
 	if m.until.known&(1<<step) == 0 && !m.undecided {
-		m.until.set(step, m.host.Until(step))
+		m.until.set(s.copies, m.host.Until(s.Until))
 	}
 	return m.until.satisfied&(1<<step) != 0
+}
+
+// isStopped reports whether the current record ends a sequence around a step.
+func (m *Matcher) isStopped(step int, earlier Chain) bool {
+	s := &m.program.Steps[step]
+	if m.stops.known&(1<<step) == 0 && !m.undecided {
+		m.stops.set(s.copies, slices.ContainsFunc(s.stops, m.host.Until))
+	}
+	if m.stops.satisfied&(1<<step) != 0 {
+		return true
+	}
+	return slices.ContainsFunc(s.stopsWhere, func(stop any) bool { return m.canRead(earlier) && m.host.UntilWhere(stop, earlier) })
 }
 
 // canRead reports whether a condition can read earlier. Otherwise it sets m.undecided.

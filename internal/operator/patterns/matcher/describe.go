@@ -16,8 +16,12 @@ func (b Builder) String() string {
 		}
 	}
 	for i, s := range b.steps {
-		add(i == 0, "Begin(%q)", s.Name)
-		add(i > 0, "%v(%q)", s.Link, s.Name)
+		method := s.Link.String()
+		if i == 0 {
+			method = "Begin"
+		}
+		add(s.Sequence == nil, "%s(%q)", method, s.Name)
+		add(s.Sequence != nil, "%sSequence(%v)", method, Builder{steps: s.Sequence})
 		add(s.Min == s.Max && s.Min > 1, "Times(%d)", s.Min)
 		add(s.Min < s.Max && s.Max < Unbounded, "Between(%d, %d)", s.Min, s.Max)
 		add(s.Min < s.Max && s.Max == Unbounded, "AtLeast(%d)", s.Min)

@@ -2,7 +2,8 @@
 // parameters: a Host evaluates the conditions, stores the captures and receives the results.
 //
 // A Builder describes a pattern, Compile checks it and derives a Program, and a Matcher applies the
-// Program to the Progress of a key, record by record in event-time order.
+// Program to the Progress of a key, record by record in event-time order. Compile unrolls the
+// sequences of steps (unroll.go), which the documentation of Flink calls groups.
 //
 // A key with few partial matches keeps them in a list, and each record passes over the list. Three
 // mechanisms bound the work for a key with many, and none of them changes a result:

@@ -5,12 +5,12 @@ import "math/bits"
 // Host connects a Matcher to the records and the storage of the current key. A host that fails keeps
 // its error and returns zero values from then on, with which the matcher's loops still end.
 type Host interface {
-	// Is and Until evaluate those conditions of a step for the current record.
+	// Is evaluates that condition of a step for the current record, and Until the given Step.Until.
 	Is(step int) bool
-	Until(step int) bool
+	Until(condition any) bool
 	// Where and UntilWhere evaluate the conditions that also see the earlier captures.
 	Where(step int, earlier Chain) bool
-	UntilWhere(step int, earlier Chain) bool
+	UntilWhere(condition any, earlier Chain) bool
 
 	Capture(id CaptureID) Capture
 	SetCapture(id CaptureID, c Capture)
@@ -52,8 +52,8 @@ type Matcher struct {
 	// record is the current record. numbers counts its capture numbers so far, and uses its uses.
 	record        RecordID
 	numbers, uses int32
-	// is and until cache the conditions that depend only on the current record.
-	is, until results
+	// is, until and stops cache the conditions that depend only on the current record.
+	is, until, stops results
 	// undecided is true only during advanceGroup; see decide.
 	undecided bool
 	// spare is the buffer for the next value of Partials.
@@ -132,6 +132,7 @@ func (m *Matcher) Accept(id RecordID) {
 	m.uses = 0
 	m.is = results{}
 	m.until = results{}
+	m.stops = results{}
 	if len(m.Groups) > 0 {
 		m.offerToGroups()
 	}
@@ -217,7 +218,8 @@ func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 		return 0
 	}
 	m.numbers++
-	if next.Count > m.Tuning.ShortRun && m.link(step, p.Last.Record(), p.Count) {
+	// The copies of a step have no runs, because results are ordered as if they were one step.
+	if next.Count > m.Tuning.ShortRun && !s.isCopied() && m.link(step, p.Last.Record(), p.Count) {
 		next.Last.Number = ^next.Last.Number
 	}
 	c := Capture{Step: int32(step)}

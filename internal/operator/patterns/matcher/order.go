@@ -1,6 +1,9 @@
 package matcher
 
-import "cmp"
+import (
+	"cmp"
+	"math/bits"
+)
 
 // node is a capture with its id. The node before the first capture of a chain has the position -1.
 type node struct {
@@ -42,7 +45,7 @@ func (m *Matcher) compareChains(lastA, lastB CaptureID) int {
 	equal := a.id.Record()
 	for len(as) > 0 && len(bs) > 0 {
 		a, b = as[len(as)-1], bs[len(bs)-1]
-		if order := cmp.Or(m.recordAfter(a, equal).compare(m.recordAfter(b, equal)), cmp.Compare(a.Step, b.Step)); order != 0 {
+		if order := cmp.Or(m.recordAfter(a, equal).compare(m.recordAfter(b, equal)), cmp.Compare(m.rank(a), m.rank(b))); order != 0 {
 			return order
 		}
 		// Two spans that agree in one record follow the same run, until the shorter ends.
@@ -55,6 +58,9 @@ func (m *Matcher) compareChains(lastA, lastB CaptureID) int {
 	}
 	return len(bs) - len(as)
 }
+
+// rank orders the steps of captures as the pattern declares them. All copies of a step have the same rank.
+func (m *Matcher) rank(n node) int { return bits.TrailingZeros64(m.program.Steps[n.Step].copies) }
 
 // recordAfter returns the record of n that directly follows a record of its chain.
 func (m *Matcher) recordAfter(n node, id RecordID) RecordID {

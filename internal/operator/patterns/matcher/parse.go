@@ -3,18 +3,26 @@ package matcher
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
-// StepsOf returns the steps of a result of Builder.String, numbered as in stored partial matches. Only their Name, Link
-// and Within are meaningful. It returns nil for a text that it cannot read.
+// StepsOf returns the steps of a result of Builder.String, numbered as in stored partial matches. Only their Name, their
+// Within and whether their Link is negated are meaningful. It returns nil for a text that it cannot read.
 func StepsOf(description string) []Step {
 	b, rest := parse(description)
 	if rest != "" || len(b.errs) > 0 {
 		return nil
 	}
-	return b.steps
+	u, fits := unroll(b.steps)
+	if !fits {
+		return nil
+	}
+	return u.steps
 }
+
+// sequenceCall matches the beginning of a call that adds a sequence, with the name of its link.
+var sequenceCall = regexp.MustCompile(`^\.?(\w+)Sequence\(`)
 
 // simpleCall matches the first call of a description, with its method and its arguments.
 var simpleCall = regexp.MustCompile(`^\.?(\w+)\((` + quoted + `|[^()"]*)\)`)
@@ -22,6 +30,13 @@ var simpleCall = regexp.MustCompile(`^\.?(\w+)\((` + quoted + `|[^()"]*)\)`)
 // parse reads calls for as long as it can, and returns the rest of the text.
 func parse(text string) (b Builder, rest string) {
 	for {
+		if call := sequenceCall.FindStringSubmatch(text); call != nil {
+			inner, rest := parse(text[len(call[0]):])
+			link, _ := linkOf(call[1])
+			b = b.addSequence(link, inner)
+			text = strings.TrimPrefix(rest, ")")
+			continue
+		}
 		call := simpleCall.FindStringSubmatch(text)
 		if call == nil {
 			return b, text
@@ -40,9 +55,22 @@ func (b Builder) replay(method, arguments string) Builder {
 		}
 		return b.add(link, name, nil, false)
 	}
-	if method == "StepWithin" {
-		d, _ := time.ParseDuration(arguments) // StepWithin refuses the 0 of an error.
-		return b.StepWithin(d)
+	// The builder refuses the 0 that results from a malformed upper bound or duration.
+	lower, upper, _ := strings.Cut(arguments, ", ")
+	least, _ := strconv.Atoi(lower)
+	most, _ := strconv.Atoi(upper)
+	limit, _ := time.ParseDuration(arguments)
+	switch method {
+	case "Times":
+		return b.Repeat(method, least, least)
+	case "Between":
+		return b.Repeat(method, least, most)
+	case "AtLeast":
+		return b.Repeat(method, least, Unbounded)
+	case "Optional":
+		return b.Optional()
+	case "StepWithin":
+		return b.StepWithin(limit)
 	}
 	return b
 }

@@ -1,7 +1,6 @@
 package matcher
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 )
@@ -14,6 +13,7 @@ const endBit = uint64(1) << MaxSteps
 
 // Program is a valid pattern with the tables that a Matcher needs. It is immutable.
 type Program struct {
+	// Steps has a copy of the steps of a sequence for each of its repetitions.
 	Steps []Step
 	// Within is the time limit in milliseconds, or 0 if there is none.
 	Within int64
@@ -34,11 +34,14 @@ type Program struct {
 	final uint64
 	// limitsSteps is true if any step has a time limit.
 	limitsSteps bool
+	// hasSequences is true if the pattern had any sequence before it was unrolled.
+	hasSequences bool
 }
 
 // successors describes what may follow a step that has captured enough records.
 type successors struct {
-	// steps holds the following optional steps, and the first required step or else endBit.
+	// steps holds the following optional steps, and the first required step or else endBit. After a repetition of a
+	// sequence, it holds those of the next repetition too.
 	steps uint64
 	// notNext and notFollowedBy hold the negated steps that follow the step directly.
 	notNext, notFollowedBy uint64
@@ -64,15 +67,21 @@ func Compile(b Builder) (*Program, []error) {
 	if errs := append(slices.Clip(b.errs), b.check()...); len(errs) > 0 {
 		return nil, errs
 	}
-	p := &Program{Steps: b.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(b.steps))}
+	u, fits := unroll(b.steps)
+	if !fits {
+		return nil, []error{fmt.Errorf("it has more than %d steps if those of a sequence count once for each repetition; "+
+			"lower the counts, or repeat the sequence with OneOrMore and count its records with Where", MaxSteps)}
+	}
+	p := &Program{Steps: u.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(u.steps))}
+	p.hasSequences = slices.ContainsFunc(b.steps, func(s Step) bool { return s.Sequence != nil })
 	p.ShortestLimit = p.Within
 	p.Compare = b.compare
 	p.skipTo = p.StepNamed(b.skipTo)
-	p.first = successorsOf(b.steps, -1)
+	p.first = u.successorsFrom(0)
 	p.final = endBit
-	for i, s := range b.steps {
+	for i, s := range p.Steps {
 		if !s.Link.negated() {
-			p.after[i] = successorsOf(b.steps, i)
+			p.after[i] = u.successorsFrom(u.positions[i] + 1)
 			p.after[i].addLimit(1<<i, s.Within)
 		}
 		if !p.after[i].assignMarks(p.Steps, i) {
@@ -93,7 +102,10 @@ func Compile(b Builder) (*Program, []error) {
 	return p, nil
 }
 
-// StepNamed returns the index of a step, or -1 if the pattern has no such step.
+// HasOneBeginning reports whether only step 0 can capture the first record of a match.
+func (p *Program) HasOneBeginning() bool { return p.first.steps == 1 }
+
+// StepNamed returns the index of the first copy of a step, or -1 if the pattern has no such step.
 func (p *Program) StepNamed(name string) int { return stepNamed(p.Steps, name) }
 
 func stepNamed(steps []Step, name string) int {
@@ -103,104 +115,4 @@ func stepNamed(steps []Step, name string) int {
 		}
 	}
 	return -1
-}
-
-func successorsOf(steps []Step, i int) (s successors) {
-	for j := i + 1; j < len(steps); j++ {
-		switch steps[j].Link {
-		case NotNext:
-			s.notNext |= 1 << j
-		case NotFollowedBy:
-			s.notFollowedBy |= 1 << j
-		default:
-			s.add(1 << j)
-			s.addLimit(1<<j, steps[j].Within)
-			if !steps[j].Optional {
-				return s
-			}
-			if steps[j].reserves() {
-				s.reservations = append(s.reservations, reservation{step: j})
-			}
-		}
-	}
-	s.endsByTimeout = s.steps == 0 && s.notFollowedBy != 0
-	s.add(endBit)
-	if last := steps[len(steps)-1]; last.Link.negated() {
-		s.addLimit(endBit, last.Within)
-	}
-	return s
-}
-
-// add adds a successor that is behind all reservations so far.
-func (s *successors) add(bit uint64) {
-	s.steps |= bit
-	for i := range s.reservations {
-		s.reservations[i].behind |= bit
-	}
-}
-
-// check returns the mistakes that concern more than one call of the builder.
-func (b Builder) check() (errs []error) {
-	if len(b.steps) == 0 {
-		return []error{errors.New("it has no steps; create it with pattern.Begin")}
-	}
-	failf := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if len(b.steps) > MaxSteps {
-		failf("it has %d steps; at most %d are possible", len(b.steps), MaxSteps)
-	}
-	for i, s := range b.steps {
-		if s.Name == "" {
-			failf("step %d has no name", i+1)
-		} else if stepNamed(b.steps, s.Name) < i {
-			failf("two steps have the name %q", s.Name)
-		}
-		if s.Greedy && s.Inner == FollowedByAny {
-			failf("step %q: Greedy leaves out no record, so it cannot be used with Combinations", s.Name)
-		}
-		if s.Within > 0 && i == 0 && s.Max == 1 {
-			failf("step %q: StepWithin has no previous record to measure from; give it to the next step", s.Name)
-		}
-		if s.Within > 0 && s.Link.negated() && i < len(b.steps)-1 {
-			failf("step %q: a negated step can have StepWithin only at the end of the pattern; give it to the next step", s.Name)
-		}
-		if i == 0 || !s.Link.negated() {
-			continue
-		}
-		if before := b.steps[i-1]; before.Optional {
-			failf("step %q: %v cannot follow the optional step %q; use one pattern with that step and one without it", s.Name, s.Link, before.Name)
-		} else if before.Link == NotFollowedBy && s.Link == NotNext {
-			failf("step %q: NotNext cannot follow the NotFollowedBy step %q; put NotNext first", s.Name, before.Name)
-		}
-	}
-	if !slices.ContainsFunc(b.steps, func(s Step) bool { return !s.Optional && !s.Link.negated() }) {
-		failf("all its steps are optional, so it matches without any record; make one step required")
-	}
-	if last := b.steps[len(b.steps)-1]; last.Link == NotFollowedBy && b.within == 0 && last.Within == 0 {
-		failf("it ends with the NotFollowedBy step %q and has no time limit, so it can never match; add Within or StepWithin", last.Name)
-	}
-	if b.skip == SkipToFirst || b.skip == SkipToLast {
-		if i := stepNamed(b.steps, b.skipTo); i < 0 || b.steps[i].Link.negated() {
-			failf("%v(%q): no step of that name captures records", b.skip, b.skipTo)
-		}
-	}
-	return errs
-}
-
-// Warnings names the steps on which Greedy has no effect, each with a remedy.
-func (b Builder) Warnings() (warnings []string) {
-	// Snapshots store the description of the steps, so even the removal of an unused Greedy is a change.
-	const needsRebuild = "; a job that has state must then rebuild it, because a restore refuses a changed pattern"
-	for i, s := range b.steps {
-		switch {
-		case !s.Greedy:
-		case s.Min == s.Max:
-			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the step %q, which captures a fixed "+
-				"number of records; remove it, or repeat the step with Between or AtLeast"+needsRebuild, s.Name))
-		case i == len(b.steps)-1:
-			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the last step %q, because a match is "+
-				"emitted as soon as it is complete; add a step for the record that ends the run, or wait for a time "+
-				"limit with a final NotFollowedBy whose condition is always false"+needsRebuild, s.Name))
-		}
-	}
-	return warnings
 }

@@ -20,7 +20,8 @@ type pruning struct {
 }
 
 func pruningOf(p *Program) (rules pruning) {
-	if p.limitsSteps { // The rules assume that partial matches with the same first record time out together.
+	// The rules assume that partial matches with the same first record time out together, and that no step recurs.
+	if p.limitsSteps || p.hasSequences {
 		return rules
 	}
 	single := p.onePerFirstRecord()

@@ -19,7 +19,7 @@ type reservation struct {
 func (s *successors) assignMarks(steps []Step, own int) bool {
 	for i := range s.reservations {
 		r := &s.reservations[i]
-		if !steps[r.step].hasUntil() {
+		if step := &steps[r.step]; !step.hasUntil() && !step.canStop() {
 			continue
 		}
 		free := ^(1<<own | s.steps | s.marks | endBit)
