@@ -57,6 +57,9 @@ type testCase struct {
 	Actions  []action
 	// EachMillisecond makes Flink reach each watermark in steps of a millisecond.
 	EachMillisecond bool
+	// TimersUntil makes Flink check the time limits of a pattern at each millisecond up to this time. Flink sets no
+	// timer for the limit of a step, and would notice it only with the next record of the key.
+	TimersUntil int64
 	// compare runs the case in Weir, and returns the outputs of both engines that must be equal.
 	compare func(t *testing.T, flink []output) (ofWeir, ofFlink []output)
 }
@@ -76,6 +79,7 @@ var suites = []suite{
 	{"sessions", 1000, sessionCase, []string{"main", "late"}},
 	{"excluded sessions", 1, lostRecordsCase, nil},
 	{"interval join", 1000, intervalJoinCase, []string{"main", "late", "late second"}},
+	{"greedy steps with until", 200, untilCase, []string{"main", "timed out"}},
 }
 
 func TestSameOutputAsFlink(t *testing.T) {

@@ -1,6 +1,7 @@
 package parity
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -14,38 +15,103 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-func patternCase(r *rand.Rand, _ int) testCase {
+// emphases has what the pattern of a case must have, in turn. The rarer features are excluded more often, so they would
+// hardly be compared otherwise.
+var emphases = []func(patterntest.Step) bool{
+	func(patterntest.Step) bool { return true },
+	func(s patterntest.Step) bool { return s.Sequence != nil && (s.Min > 0 || s.Optional) },
+	func(patterntest.Step) bool { return true },
+	func(s patterntest.Step) bool { return s.Within > 0 },
+}
+
+func patternCase(r *rand.Rand, i int) testCase {
 	p := patterntest.Random(r)
-	for exclusion(p) != "" || slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Within > 0 || s.Sequence != nil }) {
+	for !p.Has(emphases[i%len(emphases)]) || exclusion(p) != "" {
 		p = patterntest.Random(r)
 	}
 	records := 30
-	if slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Inner == "Combinations" }) {
+	if p.Explodes() {
 		records = 14
 	}
-	actions := randomActions(r, records, 2, 1, 2)
+	return comparePattern(p, randomActions(r, records, 2, 1, 2))
+}
+
+// untilCase has an optional greedy step with Until, which exclusion leaves out before a step that ignores records. Here
+// no record is ignored before the only one that satisfies Until.
+func untilCase(r *rand.Rand, _ int) testCase {
+	links := []string{"Next", "FollowedBy", "FollowedByAny"}
+	greedy := step(links[r.IntN(3)], "b", patterntest.Step{Min: 1 + r.IntN(2), Optional: true, Greedy: true, Until: kindOf("x")})
+	greedy.Inner = []string{"", "Consecutive"}[r.IntN(2)]
+	last := step(links[r.IntN(3)], "c", patterntest.Step{})
+	if r.IntN(2) == 0 {
+		greedy.Is |= greedy.Until
+	}
+	if r.IntN(2) == 0 {
+		last.Is |= kindOf("b")
+	}
+	input := "a" + strings.Repeat("b", r.IntN(2)*r.IntN(4)) + "x"
+	for range 6 {
+		input += string("abbc"[r.IntN(4)])
+	}
+	p := patterntest.Pattern{Steps: []patterntest.Step{step("Begin", "a", patterntest.Step{}), greedy, last}, Within: 10}
+	return comparePattern(p, actionsOf(input))
+}
+
+func comparePattern(p patterntest.Pattern, actions []action) testCase {
 	// Flink handles a timeout at the next record or watermark, and gives that time to the matches that
 	// the timeout completes or releases. Weir handles a timeout at its own time.
-	timeoutsEmit := p.Within > 0 && (p.Skip != "" || p.Steps[len(p.Steps)-1].Link == "NotFollowedBy")
-	return testCase{
-		Operator: "pattern", Spec: p, Actions: actions, EachMillisecond: timeoutsEmit,
-		compare: func(t *testing.T, flink []output) (_, _ []output) {
-			weir := runPattern(t, p, actions)
-			flink = withoutRepeatedTimeouts(flink)
-			if p.Skip == "" {
-				return weir, flink
-			}
-			undefined := afterTie(t, p, actions, weir)
-			return slices.DeleteFunc(weir, undefined), slices.DeleteFunc(flink, undefined)
-		},
+	all := p.AllSteps()
+	timeoutsEmit := p.TimesOut() && (p.Skip != "" || all[len(all)-1].Link == "NotFollowedBy")
+	c := testCase{Operator: "pattern", Spec: p, Actions: actions, EachMillisecond: timeoutsEmit}
+	if p.Has(func(s patterntest.Step) bool { return s.Within > 0 }) {
+		c.EachMillisecond = true // If both kinds of limit have passed, Flink reports the time of the step's.
+		c.TimersUntil = actions[len(actions)-1].Time
 	}
+	c.compare = func(t *testing.T, flink []output) (_, _ []output) {
+		weir := withoutRepeatedTimeoutsOfSequences(p, runPattern(t, p, actions))
+		flink = withoutRepeatedTimeouts(inRecordOrder(p, actions, flink))
+		if p.Skip == "" {
+			return weir, flink
+		}
+		undefined := afterTie(t, p, actions, weir)
+		return slices.DeleteFunc(weir, undefined), slices.DeleteFunc(flink, undefined)
+	}
+	return c
+}
+
+// inRecordOrder sorts the records of each match as Weir does. Flink lists them by step.
+func inRecordOrder(p patterntest.Pattern, actions []action, outputs []output) []output {
+	records := map[string]patterntest.TimedEvent{}
+	for _, a := range actions {
+		if a.Record != nil {
+			records[idOf(*a.Record)] = patterntest.TimedEvent{Event: *a.Record, At: a.Time}
+		}
+	}
+	for i, o := range outputs {
+		words := strings.Fields(o.Text)
+		slices.SortFunc(words, func(a, b string) int {
+			x, y := records[a[1:]], records[b[1:]]
+			return cmp.Or(p.Compare(x, y), cmp.Compare(x.ID, y.ID))
+		})
+		outputs[i].Text = strings.Join(words, " ")
+	}
+	return outputs
+}
+
+// withoutRepeatedTimeoutsOfSequences is withoutRepeatedTimeouts for Weir, which repeats a partial match only if its
+// records can be divided into the repetitions of a sequence in several ways.
+func withoutRepeatedTimeoutsOfSequences(p patterntest.Pattern, outputs []output) []output {
+	if p.Has(isRepeatedSequence) {
+		return withoutRepeatedTimeouts(outputs)
+	}
+	return outputs
 }
 
 var timedOutTag = stream.NewTag[pattern.Match[event]]("timed out")
 
 func runPattern(t *testing.T, p patterntest.Pattern, actions []action) (outputs []output) {
 	opts := []stream.Option{stream.LateTo(lateTag), stream.MaxPartialMatches(math.MaxInt)}
-	if p.Within > 0 {
+	if p.TimesOut() {
 		opts = append(opts, stream.TimedOutTo(timedOutTag))
 	}
 	h := streamtest.New(t, func(in stream.Stream[event]) stream.Stream[string] {
@@ -54,7 +120,7 @@ func runPattern(t *testing.T, p patterntest.Pattern, actions []action) (outputs 
 	})
 	late := streamtest.Side(h, lateTag)
 	var timedOut *streamtest.Output[pattern.Match[event]]
-	if p.Within > 0 {
+	if p.TimesOut() {
 		timedOut = streamtest.Side(h, timedOutTag)
 	}
 	for i, a := range actions {

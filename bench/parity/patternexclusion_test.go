@@ -1,6 +1,7 @@
 package parity
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -10,18 +11,23 @@ import (
 )
 
 // exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
-// or Flink's output contradicts the pattern. docs/jobs/patterns.md has an example of each reason. The model
+// or Flink's output contradicts the pattern. docs/reference/flink.md has an example of each reason. The model
 // in internal/tests/operators checks these patterns too.
 func exclusion(p patterntest.Pattern) string {
-	for i, s := range p.Steps {
+	return cmp.Or(excludedSteps(inlined(p.Steps)), excludedSequences(p), excludedLimits(p))
+}
+
+// excludedSteps is exclusion for steps without sequences.
+func excludedSteps(steps []patterntest.Step) string {
+	for i, s := range steps {
 		if s.Negated() {
 			continue
 		}
-		negated := p.Steps[i+1:]
+		negated := steps[i+1:]
 		if n := slices.IndexFunc(negated, func(s patterntest.Step) bool { return !s.Negated() }); n >= 0 {
 			negated = negated[:n]
 		}
-		if why := excludedStep(s, negated, p.Steps[i+1+len(negated):]); why != "" {
+		if why := excludedStep(s, negated, steps[i+1+len(negated):]); why != "" {
 			return why
 		}
 	}
@@ -71,19 +77,38 @@ func isRelaxedRange(s patterntest.Step) bool { return s.Min < s.Max && s.Inner !
 
 // step returns a step that accepts the records of one letter.
 func step(link, letter string, refine patterntest.Step) patterntest.Step {
-	refine.Link, refine.Name, refine.Is = link, letter, 1<<strings.Index(letters, letter)
+	refine.Link, refine.Name, refine.Is = link, letter, kindOf(letter)
 	return refine
+}
+
+// sequence returns a step that is a sequence.
+func sequence(link string, refine patterntest.Step, steps ...patterntest.Step) patterntest.Step {
+	refine.Link = link
+	refine.Name = steps[0].Name
+	refine.Sequence = steps
+	return refine
+}
+
+func kindOf(letter string) patterntest.KindSet { return 1 << strings.Index(letters, letter) }
+
+// actionsOf returns a record for each letter, whose time and id count from 1, and a watermark after all time limits.
+func actionsOf(input string) (actions []action) {
+	for i, letter := range input {
+		actions = append(actions, action{Time: int64(i + 1), Record: &event{ID: i + 1, Kind: strings.IndexRune(letters, letter)}})
+	}
+	return append(actions, action{Time: 100})
 }
 
 const letters = "abcx"
 
-// defects holds the examples of docs/jobs/patterns.md, with the matches of both engines. The ids of the
+// defects holds the examples of docs/reference/flink.md, with the matches of both engines. The ids of the
 // records count from 1.
 var defects = func() []defect {
 	type s = patterntest.Step
 	a := step("Begin", "a", s{})
 	notB := step("NotFollowedBy", "b", s{})
 	thenC := step("FollowedBy", "c", s{})
+	headB, thenB := step("Begin", "b", s{}), step("FollowedBy", "b", s{})
 	return []defect{
 		{[]s{a, step("NotNext", "b", s{}), step("FollowedBy", "c", s{Optional: true})}, "abax", "a1, a3", "a3"},
 		{[]s{step("Begin", "a", s{Min: 1}), notB}, "a", "", "a1"},
@@ -92,6 +117,17 @@ var defects = func() []defect {
 		{[]s{step("Begin", "a", s{Min: 1, Greedy: true}), step("NotNext", "b", s{}), thenC}, "axac", "a1 a3 c4, a1 c4, a3 c4", "a1 a3 c4, a3 c4"},
 		{[]s{step("Begin", "a", s{Min: 1, Greedy: true, Until: notB.Is}), thenC}, "axbac", "a4 c5", "a1 c5, a4 c5"},
 		{[]s{a, notB, step("FollowedBy", "c", s{Min: 1, Optional: true, Greedy: true}), {Link: "Next", Name: "d", Is: thenC.Is}}, "ac", "a1 d2", ""},
+
+		{[]s{a, step("FollowedBy", "b", s{Min: 2, Max: 2, Within: 3})}, "abxxb", "a1 b2 b5", ""},
+		{[]s{a, step("FollowedBy", "b", s{Optional: true, Within: 3}), thenC}, "axxbc", "a1 b4 c5, a1 c5", "a1 c5"},
+		{[]s{a, step("NotNext", "x", s{}), step("FollowedBy", "b", s{Within: 1})}, "ab", "a1 b2", ""},
+
+		{[]s{sequence("Begin", s{Min: 1}, a, thenB), step("Next", "c", s{})}, "abxc", "a1 b2 c4", ""},
+		{[]s{a, sequence("FollowedBy", s{}, sequence("Begin", s{}, headB))}, "axb", "", "a1 b3"},
+		{[]s{sequence("Begin", s{}, step("Begin", "a", s{Min: 2, Max: 2, Inner: "Consecutive"}))}, "axa", "a1 a3", ""},
+		{[]s{sequence("Begin", s{}, a, notB), thenC}, "abc", "a1 c3", ""},
+		{[]s{sequence("Begin", s{Min: 1, Until: kindOf("x")}, a, sequence("FollowedBy", s{}, headB))}, "axb", "a1 b3", ""},
+		{[]s{sequence("Begin", s{Min: 1, Inner: "Consecutive", Until: kindOf("x")}, a, step("Next", "b", s{Optional: true})), thenC}, "axc", "", "a1 c3"},
 	}
 }()
 
@@ -104,16 +140,12 @@ type defect struct {
 func defectCase(_ *rand.Rand, i int) testCase {
 	d := defects[i%len(defects)]
 	p := patterntest.Pattern{Steps: d.steps, Within: 10}
-	var actions []action
-	for i, letter := range d.input {
-		actions = append(actions, action{Time: int64(i + 1), Record: &event{ID: i + 1, Kind: strings.IndexRune(letters, letter)}})
-	}
-	actions = append(actions, action{Time: 100})
+	actions := actionsOf(d.input)
 	return testCase{Operator: "pattern", Spec: p, Actions: actions, compare: func(t *testing.T, flink []output) (_, _ []output) {
 		if exclusion(p) == "" {
 			t.Error("the pattern is not excluded")
 		}
-		if weir, flink := mainTexts(runPattern(t, p, actions)), mainTexts(flink); weir != d.weir || flink != d.flink {
+		if weir, flink := mainTexts(runPattern(t, p, actions)), mainTexts(inRecordOrder(p, actions, flink)); weir != d.weir || flink != d.flink {
 			t.Errorf("%v on %s: Weir gives %q and Flink %q, want %q and %q", p.Build(), d.input, weir, flink, d.weir, d.flink)
 		}
 		return nil, nil

@@ -6,10 +6,15 @@ import java.util.Queue;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.java.functions.KeySelector;
+import org.apache.flink.runtime.state.VoidNamespace;
+import org.apache.flink.runtime.state.VoidNamespaceSerializer;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.datastream.KeyedStream;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
+import org.apache.flink.streaming.api.operators.AbstractStreamOperator;
+import org.apache.flink.streaming.api.operators.StreamOperator;
+import org.apache.flink.streaming.api.operators.Triggerable;
 import org.apache.flink.streaming.api.transformations.OneInputTransformation;
 import org.apache.flink.streaming.api.transformations.TwoInputTransformation;
 import org.apache.flink.streaming.api.watermark.Watermark;
@@ -69,6 +74,7 @@ final class Driver {
     private void feed(AbstractStreamOperatorTestHarness<String> h, Input... inputs) throws Exception {
         h.setup(Types.STRING.createSerializer(env.getConfig().getSerializerConfig()));
         h.open();
+        setTimers(h.getOperator(), c.get("TimersUntil").asLong());
         boolean eachMillisecond = c.get("EachMillisecond").asBoolean();
         long[] watermarks = new long[inputs.length];
         int index = 0;
@@ -88,6 +94,22 @@ final class Driver {
                 take(index, tag.getId(), h.getSideOutput(tag));
             }
             index++;
+        }
+    }
+
+    /** Adds a timer for each key and millisecond to the timer service of a CEP operator. */
+    @SuppressWarnings("unchecked")
+    private void setTimers(StreamOperator<String> operator, long until) {
+        if (until == 0) {
+            return;
+        }
+        var timers = ((AbstractStreamOperator<String>) operator).getInternalTimerService(
+                "watermark-callbacks", VoidNamespaceSerializer.INSTANCE, (Triggerable<Integer, VoidNamespace>) operator);
+        for (JsonNode key : c.get("Actions").findValues("Key")) {
+            operator.setCurrentKey(key.asInt());
+            for (long time = 1; time <= until; time++) {
+                timers.registerEventTimeTimer(VoidNamespace.INSTANCE, time);
+            }
         }
     }
 

@@ -13,6 +13,7 @@ import org.apache.flink.cep.functions.PatternProcessFunction;
 import org.apache.flink.cep.functions.TimedOutPartialMatchHandler;
 import org.apache.flink.cep.nfa.aftermatch.AfterMatchSkipStrategy;
 import org.apache.flink.cep.pattern.Pattern;
+import org.apache.flink.cep.pattern.WithinType;
 import org.apache.flink.cep.pattern.conditions.IterativeCondition;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.apache.flink.streaming.api.datastream.DataStream;
@@ -24,26 +25,59 @@ final class Patterns {
     private static final int SUM_LIMIT = 12;
 
     static DataStream<String> apply(KeyedStream<Event, Integer> in, JsonNode spec) {
-        Pattern<Event, Event> p = null;
-        for (JsonNode s : spec.get("Steps")) {
-            String name = s.get("Name").asText();
-            p = switch (s.get("Link").asText()) {
-                case "Begin" -> Pattern.begin(name, skip(spec.get("Skip").asText(), spec.get("SkipTo").asText()));
-                case "Next" -> p.next(name);
-                case "FollowedBy" -> p.followedBy(name);
-                case "FollowedByAny" -> p.followedByAny(name);
-                case "NotNext" -> p.notNext(name);
-                case "NotFollowedBy" -> p.notFollowedBy(name);
-                default -> throw new IllegalArgumentException("unknown link " + s.get("Link"));
-            };
-            refine(p, s);
-        }
+        Pattern<Event, Event> p = steps(spec.get("Steps"), skip(spec.get("Skip").asText(), spec.get("SkipTo").asText()), 0);
         if (spec.get("Within").asLong() > 0) {
             p.within(Duration.ofMillis(spec.get("Within").asLong()));
         }
         EventComparator<Event> byKind = (a, b) -> a.kind - b.kind;
         PatternStream<Event> matches = spec.get("BreakTies").asBoolean() ? CEP.pattern(in, p, byKind) : CEP.pattern(in, p);
         return matches.inEventTime().sideOutputLateData(Driver.LATE).process(new Describe(), Types.STRING);
+    }
+
+    /** outerLimit is the time limit of the sequences around the steps, or 0. Flink takes limits only from single steps. */
+    private static Pattern<Event, Event> steps(JsonNode steps, AfterMatchSkipStrategy skip, long outerLimit) {
+        Pattern<Event, Event> p = null;
+        for (JsonNode s : steps) {
+            long own = s.get("Within").asLong();
+            long limit = own == 0 || outerLimit == 0 ? Math.max(own, outerLimit) : Math.min(own, outerLimit);
+            String link = s.get("Link").asText();
+            if (s.hasNonNull("Sequence")) {
+                p = addGroup(p, link, steps(s.get("Sequence"), AfterMatchSkipStrategy.noSkip(), limit), skip);
+                repeat(p, s, null);
+                continue;
+            }
+            p = addStep(p, link, s.get("Name").asText(), skip);
+            p.where(new Is(s.get("Is").asInt(), s.get("Rises").asText(), s.get("Sums").asText()));
+            Duration within = limit > 0 ? Duration.ofMillis(limit) : null;
+            if (within != null && s.get("Min").asInt() == 0) {
+                p.within(within, WithinType.PREVIOUS_AND_CURRENT);
+            }
+            repeat(p, s, within);
+        }
+        return p;
+    }
+
+    private static Pattern<Event, Event> addStep(Pattern<Event, Event> p, String link, String name, AfterMatchSkipStrategy skip) {
+        return switch (link) {
+            case "Begin" -> Pattern.begin(name, skip);
+            case "Next" -> p.next(name);
+            case "FollowedBy" -> p.followedBy(name);
+            case "FollowedByAny" -> p.followedByAny(name);
+            case "NotNext" -> p.notNext(name);
+            case "NotFollowedBy" -> p.notFollowedBy(name);
+            default -> throw new IllegalArgumentException("unknown link " + link);
+        };
+    }
+
+    private static Pattern<Event, Event> addGroup(
+            Pattern<Event, Event> p, String link, Pattern<Event, Event> group, AfterMatchSkipStrategy skip) {
+        return switch (link) {
+            case "Begin" -> Pattern.begin(group, skip);
+            case "Next" -> p.next(group);
+            case "FollowedBy" -> p.followedBy(group);
+            case "FollowedByAny" -> p.followedByAny(group);
+            default -> throw new IllegalArgumentException("unknown link " + link);
+        };
     }
 
     private static AfterMatchSkipStrategy skip(String strategy, String step) {
@@ -56,13 +90,13 @@ final class Patterns {
         };
     }
 
-    private static void refine(Pattern<Event, Event> p, JsonNode s) {
-        p.where(new Is(s.get("Is").asInt(), s.get("Rises").asText(), s.get("Sums").asText()));
+    /** within is the time limit between the records of a repetition, or null. */
+    private static void repeat(Pattern<Event, Event> p, JsonNode s, Duration within) {
         int min = s.get("Min").asInt(), max = s.get("Max").asInt();
         if (max > 0) {
-            p.times(min, max);
+            p.times(min, max, within);
         } else if (min > 0) {
-            p.timesOrMore(min);
+            p.timesOrMore(min, within);
         }
         if (s.get("Optional").asBoolean()) {
             p.optional();
@@ -76,7 +110,7 @@ final class Patterns {
             p.greedy();
         }
         if (s.get("Until").asInt() != 0) {
-            p.until(new Until(s.get("Until").asInt(), p.getName(), s.get("UntilAfter").asInt()));
+            p.until(new Until(s.get("Until").asInt(), s.get("Name").asText(), s.get("UntilAfter").asInt()));
         }
     }
 
@@ -137,7 +171,7 @@ final class Patterns {
             context.output(Driver.TIMED_OUT, text(match));
         }
 
-        /** The names of the steps are in alphabetical order. */
+        /** Lists the records by the name of their step. Flink does not tell their order across steps. */
         private static String text(Map<String, List<Event>> match) {
             StringJoiner text = new StringJoiner(" ");
             new TreeMap<>(match).forEach((step, events) -> events.forEach(e -> text.add(step + e.id)));
