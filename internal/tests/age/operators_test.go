@@ -156,6 +156,10 @@ func otherFeatures() []feature {
 			return stream.RunningAggregate(stream.KeyBy(in, byRecord), "op", agg.Count[record](), result, forget)
 		}),
 		operator("pattern", match(byPair, start.FollowedBy("end", record.odd))),
+		operator("pattern with a limit of a step", func(in records) records {
+			p := start.NotFollowedBy("end", record.deleted).StepWithin(life)
+			return stream.Match(stream.KeyBy(in, byRecord), "op", p, startOf)
+		}),
 		{"async", unkeyed, func(r *rig) {
 			r.setQuery(func(in records) records { return stream.AsyncMap(in, "op", slowCall, limit) })
 		}},
@@ -175,10 +179,6 @@ func otherFeatures() []feature {
 			return stream.RunningTop(stream.KeyBy(in, byPair), "op", 2, record.number, result, forget)
 		}),
 		operator("pattern that breaks ties", match(byPair, start.FollowedBy("end", record.odd).BreakTies(byNumber))),
-		operator("pattern with a limit of a step", func(in records) records {
-			p := start.NotFollowedBy("end", record.deleted).StepWithin(life)
-			return stream.Match(stream.KeyBy(in, byRecord), "op", p, startOf)
-		}),
 		operator("pattern with a sequence", match(byPair, pattern.BeginSequence(start).OneOrMore().FollowedBy("end", record.odd))),
 		operator("pattern of an absence", match(byRecord, start.NotFollowedBy("end", record.deleted))),
 	})...)

@@ -40,6 +40,12 @@ func TestBadRecordLeavesNoTraceInState(t *testing.T) {
 		return stream.Match(oneKey(read(j, 5)), "op", pattern.Begin("a", bad.holds).FollowedBy("b", pattern.Any),
 			func(_ int64, m pattern.Match[int64]) int64 { return m.First("b") }, divert)
 	})
+	requireOutput(t, []int64{-3, 1, 2, 4}, func(j *stream.Job) numbers {
+		p := pattern.Begin("a", pattern.Any[int64]).Next("b", pattern.Any).
+			BreakTies(func(a, b int64) int { return int(bad.must(a) - bad.must(b)) })
+		second := func(_ int64, m pattern.Match[int64]) int64 { return m.First("b") }
+		return stream.Match(oneKey(read(j, 5)), "op", p, second, divert)
+	})
 	for _, name := range []string{"Match", "IntervalJoin", "TemporalJoin", "LatestJoin", "WindowJoin"} {
 		want := []int64{-3, -3, 0, 1, 2, 4} // A join receives the record on both inputs.
 		if name == "Match" {
