@@ -40,7 +40,8 @@ func patternCase(r *rand.Rand, i int) testCase {
 // no record is ignored before the only one that satisfies Until.
 func untilCase(r *rand.Rand, _ int) testCase {
 	links := []string{"Next", "FollowedBy", "FollowedByAny"}
-	greedy := step(links[r.IntN(3)], "b", patterntest.Step{Min: 1 + r.IntN(2), Optional: true, Greedy: true, Until: kindOf("x")})
+	greedy := step(links[r.IntN(3)], "b", patterntest.Step{Min: 1 + r.IntN(2), Optional: true, Greedy: true})
+	greedy.Until = kindOf("x")
 	greedy.Inner = []string{"", "Consecutive"}[r.IntN(2)]
 	last := step(links[r.IntN(3)], "c", patterntest.Step{})
 	if r.IntN(2) == 0 {
@@ -53,8 +54,8 @@ func untilCase(r *rand.Rand, _ int) testCase {
 	for range 6 {
 		input += string("abbc"[r.IntN(4)])
 	}
-	p := patterntest.Pattern{Steps: []patterntest.Step{step("Begin", "a", patterntest.Step{}), greedy, last}, Within: 10}
-	return comparePattern(p, actionsOf(input))
+	steps := []patterntest.Step{step("Begin", "a", patterntest.Step{}), greedy, last}
+	return comparePattern(patterntest.Pattern{Steps: steps, Within: 10}, actionsOf(input))
 }
 
 func comparePattern(p patterntest.Pattern, actions []action) testCase {

@@ -94,7 +94,8 @@ func kindOf(letter string) patterntest.KindSet { return 1 << strings.Index(lette
 // actionsOf returns a record for each letter, whose time and id count from 1, and a watermark after all time limits.
 func actionsOf(input string) (actions []action) {
 	for i, letter := range input {
-		actions = append(actions, action{Time: int64(i + 1), Record: &event{ID: i + 1, Kind: strings.IndexRune(letters, letter)}})
+		e := &event{ID: i + 1, Kind: strings.IndexRune(letters, letter)}
+		actions = append(actions, action{Time: int64(e.ID), Record: e})
 	}
 	return append(actions, action{Time: 100})
 }
@@ -126,8 +127,10 @@ var defects = func() []defect {
 		{[]s{a, sequence("FollowedBy", s{}, sequence("Begin", s{}, headB))}, "axb", "", "a1 b3"},
 		{[]s{sequence("Begin", s{}, step("Begin", "a", s{Min: 2, Max: 2, Inner: "Consecutive"}))}, "axa", "a1 a3", ""},
 		{[]s{sequence("Begin", s{}, a, notB), thenC}, "abc", "a1 c3", ""},
-		{[]s{sequence("Begin", s{Min: 1, Until: kindOf("x")}, a, sequence("FollowedBy", s{}, headB))}, "axb", "a1 b3", ""},
-		{[]s{sequence("Begin", s{Min: 1, Inner: "Consecutive", Until: kindOf("x")}, a, step("Next", "b", s{Optional: true})), thenC}, "axc", "", "a1 c3"},
+		{[]s{sequence("Begin", s{Min: 1, Until: kindOf("x")}, a,
+			sequence("FollowedBy", s{}, headB))}, "axb", "a1 b3", ""},
+		{[]s{sequence("Begin", s{Min: 1, Inner: "Consecutive", Until: kindOf("x")}, a,
+			step("Next", "b", s{Optional: true})), thenC}, "axc", "", "a1 c3"},
 	}
 }()
 
@@ -145,7 +148,8 @@ func defectCase(_ *rand.Rand, i int) testCase {
 		if exclusion(p) == "" {
 			t.Error("the pattern is not excluded")
 		}
-		if weir, flink := mainTexts(runPattern(t, p, actions)), mainTexts(inRecordOrder(p, actions, flink)); weir != d.weir || flink != d.flink {
+		flink = inRecordOrder(p, actions, flink)
+		if weir, flink := mainTexts(runPattern(t, p, actions)), mainTexts(flink); weir != d.weir || flink != d.flink {
 			t.Errorf("%v on %s: Weir gives %q and Flink %q, want %q and %q", p.Build(), d.input, weir, flink, d.weir, d.flink)
 		}
 		return nil, nil

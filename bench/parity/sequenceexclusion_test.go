@@ -114,8 +114,8 @@ func excludedLimits(p patterntest.Pattern) string {
 }
 
 // excludedLimitsAmong is exclusion for the limits of some steps. Flink applies the limit of the state that the last
-// record has led to, so a step must be the only one that a partial match waits for. shared is true if that is not so for
-// the first step, and limited if a sequence around the steps has a limit.
+// record has led to, so a step must be the only one that a partial match waits for. shared is true if that is not so
+// for the first step, and limited if a sequence around the steps has a limit.
 func excludedLimitsAmong(steps []patterntest.Step, shared, limited bool) string {
 	for _, s := range steps {
 		hasLimit := limited || s.Within > 0
@@ -130,7 +130,7 @@ func excludedLimitsAmong(steps []patterntest.Step, shared, limited bool) string 
 		case hasLimit && s.Optional:
 			return "an ignored record ends the limit of an optional step in Flink"
 		case hasLimit && shared:
-			return "after NotNext or an optional or variable step, a limit holds in Flink only once a record has been ignored"
+			return "after NotNext or a flexible step, a limit holds in Flink only once a record has been ignored"
 		}
 		if s.Link != "NotFollowedBy" {
 			shared = isFlexible(s) || s.Link == "NotNext"

@@ -20,7 +20,8 @@ func resumeGolden(t *testing.T, name string, p pattern.Pattern[event], before, a
 		var items []jobtest.Item[event]
 		for i, kind := range before + after {
 			id := i + 1
-			items = append(items, jobtest.R(event{Key: 7, ID: id, Kind: strings.IndexRune(patterntest.Letters, kind)}, int64(id)))
+			e := event{Key: 7, ID: id, Kind: strings.IndexRune(patterntest.Letters, kind)}
+			items = append(items, jobtest.R(e, int64(id)))
 			if id == len(before) {
 				items = append(items, jobtest.WM[event](int64(id)), jobtest.Hold[event](gate))
 			}

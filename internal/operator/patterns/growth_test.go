@@ -58,7 +58,7 @@ func expectLinear(t *testing.T, cases []growthCase) {
 func expectTenfold(t *testing.T, c growthCase, within int, small, large *host) {
 	t.Helper()
 	if large.work() > 25*small.work() || large.peak > 16*small.peak {
-		t.Errorf("%v on %q within %d: ten times the records raise the work from %d to %d, and the entries from %d to %d",
+		t.Errorf("%v on %q within %d: ten times the records raise the work from %d to %d and the entries from %d to %d",
 			c.pattern, c.input, within, small.work(), large.work(), small.peak, large.peak)
 	}
 }
@@ -118,7 +118,8 @@ func TestLimitsOfStepsOnOneKeyTakeLinearWork(t *testing.T) {
 			{a.FollowedByAny("b", isB).FollowedBy("c", isC).StepWithin(long), "aaa b* x*", true},
 			{a.NotFollowedBy("b", isB).StepWithin(long), "ax*", true},
 			{failures.Greedy().FollowedBy("b", isB).StepWithin(short), "axx*", false},
-			{failures.Greedy().StepWithin(long).NotFollowedBy("end", never).StepWithin(long).SkipPastLast(), "a* x*", false},
+			{failures.Greedy().StepWithin(long).
+				NotFollowedBy("end", never).StepWithin(long).SkipPastLast(), "a* x*", false},
 		}
 	}
 	const n = 400 // A shorter list would hardly move into groups.

@@ -44,12 +44,14 @@ func TestExamples(t *testing.T) {
 		{a.FollowedBy("b", isB).StepWithin(gap), "axab", "a3 b4"},
 		{a.Times(3).StepWithin(gap), "axxaaxa", "a4 a5 a7"},
 		{a.FollowedBy("b", isB).NotFollowedBy("c", isC).StepWithin(gap), "abxcabxxc", "a5 b6"},
-		{a.AtLeast(2).Greedy().StepWithin(gap).NotFollowedBy("end", never).StepWithin(gap).SkipPastLast(), "aaxaxxaxxaa", "a1 a2 a4, a10 a11"},
+		{a.AtLeast(2).Greedy().StepWithin(gap).NotFollowedBy("end", never).StepWithin(gap).SkipPastLast(),
+			"aaxaxxaxxaa", "a1 a2 a4, a10 a11"},
 		{pairs.Times(2), "abxab", "a1 b2 a4 b5"},
 		{pairs.Times(2).Consecutive(), "abxabab", "a4 b5 a6 b7"},
 		{pairs.OneOrMore().Next("c", isC), "ababc", "a1 b2 a3 b4 c5, a3 b4 c5"},
 		{pairs.AtLeast(2).Until(isC), "abacbabab", "a6 b7 a8 b9"},
-		{a.FollowedBySequence(b.Next("c", isC)).Optional().FollowedBy("any", pattern.Any), "abcx", "a1 any2, a1 b2 c3 any4"},
+		{a.FollowedBySequence(b.Next("c", isC)).Optional().FollowedBy("any", pattern.Any),
+			"abcx", "a1 any2, a1 b2 c3 any4"},
 		{pattern.BeginSequence(a.OneOrMore()).Between(1, 2).Next("b", isB).SkipToLast("a"), "aab", "a1 a2 b3, a2 b3"},
 
 		// Flink gives other results for these.
@@ -91,7 +93,8 @@ func TestConditionsSeeAllRepetitionsOfASequence(t *testing.T) {
 	var seen []int
 	calls := 0
 	pair := pattern.Begin("a", isA).Next("b", func(e event) bool { calls++; return isB(e) })
-	p := pattern.BeginSequence(pair).AtLeast(4).Next("c", isC).Where(func(_ event, earlier pattern.Captures[event]) bool {
+	p := pattern.BeginSequence(pair).AtLeast(4).Next("c", isC)
+	p = p.Where(func(_ event, earlier pattern.Captures[event]) bool {
 		seen = []int{earlier.First("a").ID, earlier.Last("a").ID, earlier.Count("a"), earlier.All("b")[1].ID}
 		return true
 	})

@@ -86,7 +86,8 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	s.lateTag = c.DeclareSide("LateTo", "records", s.stored.Reflect)
 	s.timeoutTag, s.shedTag = c.DeclareSide("TimedOutTo", "matches", matches), c.DeclareSide("ShedTo", "matches", matches)
 	if s.timeoutTag != "" && program != nil && program.ShortestLimit == 0 {
-		c.Failf("TimedOutTo is given, but no partial match times out; add Within to the pattern, or StepWithin to a step")
+		c.Failf("TimedOutTo is given, but no partial match times out; " +
+			"add Within to the pattern, or StepWithin to a step")
 	}
 	c.Factory.CloseSides("pass the tag to LateTo, TimedOutTo or ShedTo")
 	c.Factory.SetEvolution(s.evolution())
@@ -94,7 +95,8 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	return c.Add()
 }
 
-const errPatternChanged entry.Refusal = "the pattern has changed in more than its conditions and time limits; " + change.Rebuild
+const errPatternChanged entry.Refusal = "the pattern has changed in more than its conditions and time limits; " +
+	change.Rebuild
 
 func (s *spec) evolution() operator.Evolution {
 	if s.program != nil && s.program.Within > 0 {

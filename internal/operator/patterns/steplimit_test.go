@@ -48,7 +48,8 @@ func TestJobWithStateCanGainAndLoseALimit(t *testing.T) {
 		h.PushKinds(1, strings.Repeat("a", n)+strings.Repeat("b", n)+strings.Repeat("x", 20))
 		h.Watermark(at(220))
 
-		h = patterntest.NewHarness(t, p.StepWithin(118*time.Millisecond), true, streamtest.From(h.Snapshot()), streamtest.Backend(backend))
+		h = patterntest.NewHarness(t, p.StepWithin(118*time.Millisecond), true,
+			streamtest.From(h.Snapshot()), streamtest.Backend(backend))
 		h.Watermark(at(221))
 		equal(t, "overdue at the restore", h.TakeTimedOut(), "a98 b103 @221", "a99 b102 @221", "a100 b101 @221")
 		var want []string

@@ -179,7 +179,8 @@ func otherFeatures() []feature {
 			return stream.RunningTop(stream.KeyBy(in, byPair), "op", 2, record.number, result, forget)
 		}),
 		operator("pattern that breaks ties", match(byPair, start.FollowedBy("end", record.odd).BreakTies(byNumber))),
-		operator("pattern with a sequence", match(byPair, pattern.BeginSequence(start).OneOrMore().FollowedBy("end", record.odd))),
+		operator("pattern with a sequence",
+			match(byPair, pattern.BeginSequence(start).OneOrMore().FollowedBy("end", record.odd))),
 		operator("pattern of an absence", match(byRecord, start.NotFollowedBy("end", record.deleted))),
 	})...)
 }

@@ -116,7 +116,8 @@ func patternCases() []growthCase {
 		{"pattern with a limit of a step", mixed, in(live, random), func(in input) output {
 			return match(begin.FollowedBy("b", event.last).StepWithin(in.half / 2))(in)
 		}},
-		{"pattern with a sequence", heapOnly, in(live), match(pattern.BeginSequence(begin.Next("b", event.odd)).Times(3).FollowedBy("c", event.last))},
+		{"pattern with a sequence", heapOnly, in(live),
+			match(pattern.BeginSequence(begin.Next("b", event.odd)).Times(3).FollowedBy("c", event.last))},
 		{"pattern with a loop", heapOnly, in(live), match(begin.AtLeast(3).FollowedBy("b", event.last).SkipPastLast())},
 	}
 }

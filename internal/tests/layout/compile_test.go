@@ -66,7 +66,8 @@ func functionsOf(t *testing.T, k unitKind, units int) int {
 		t.Errorf("a job does not inline%s", call)
 	}
 	// Of the states of a pattern, only the map of captured records depends on a type of the job.
-	if method := regexp.MustCompile(` T \S+\[\S*/matcher\.(Partial|Capture|Member|RunEntry)\b.*`).Find(symbols); method != nil {
+	ofMatchState := regexp.MustCompile(` T \S+\[\S*/matcher\.(Partial|Capture|Member|RunEntry)\b.*`)
+	if method := ofMatchState.Find(symbols); method != nil {
 		t.Errorf("a job compiles%s: keep patterns.matchState out of reach of generic code", method)
 	}
 	return len(regexp.MustCompile(`(?m)^ *[0-9a-f]+ T `).FindAll(symbols, -1))

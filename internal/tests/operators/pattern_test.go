@@ -103,7 +103,8 @@ func TestPatternKeepsTheResultsOfOneWatermarkInTimeOrder(t *testing.T) {
 		if seed == 0 {
 			keys, perKey = 12_000, 3
 		}
-		h := patterntest.NewHarness(t, p.Build(), p.TimesOut() && seed%2 == 0, streamtest.Parallelism(1), streamtest.Backend(stream.Heap))
+		h := patterntest.NewHarness(t, p.Build(), p.TimesOut() && seed%2 == 0,
+			streamtest.Parallelism(1), streamtest.Backend(stream.Heap))
 		const watermark = 1000
 		var want []string
 		for k := range keys {

@@ -99,7 +99,8 @@ func (m *patternModel) hasEnded(captures []capture, p *place, record int) bool {
 // reserved reports whether one of some steps is greedy, and keeps a record from the steps after it.
 func (m *patternModel) reserved(captures []capture, record int, steps ...*place) bool {
 	return slices.ContainsFunc(steps, func(p *place) bool {
-		return p.step().Greedy && p.step().Varies() && m.satisfies(captures, p, record) && !m.hasEnded(captures, p, record)
+		s := p.step()
+		return s.Greedy && s.Varies() && m.satisfies(captures, p, record) && !m.hasEnded(captures, p, record)
 	})
 }
 
@@ -138,7 +139,9 @@ func (m *patternModel) explore(captures []capture, at *place, count int, doomed 
 		return min(m.deadline(captures[0].record, m.Within), m.deadline(last, cmp.Or(t.place, t.negated).limit()))
 	}
 	forbids := func(link string, record int) bool {
-		return slices.ContainsFunc(next.negated, func(p *place) bool { return p.step().Link == link && m.satisfies(captures, p, record) })
+		return slices.ContainsFunc(next.negated, func(p *place) bool {
+			return p.step().Link == link && m.satisfies(captures, p, record)
+		})
 	}
 	timeout := moment(math.MinInt64)
 	for _, t := range targets {
@@ -213,7 +216,9 @@ func (m *patternModel) text(s sequence, at int64) string {
 
 // resume returns the first record with which a match after s may begin.
 func (m *patternModel) resume(s sequence) int {
-	named := slices.DeleteFunc(slices.Clone(s.captures), func(c capture) bool { return m.named[c.step].Name != m.SkipTo })
+	named := slices.DeleteFunc(slices.Clone(s.captures), func(c capture) bool {
+		return m.named[c.step].Name != m.SkipTo
+	})
 	switch {
 	case m.Skip == "SkipToNext":
 		return s.first() + 1

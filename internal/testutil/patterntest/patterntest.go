@@ -91,7 +91,10 @@ func (p Pattern) TimesOut() bool {
 
 // Explodes reports whether the number of partial matches can grow exponentially.
 func (p Pattern) Explodes() bool {
-	return p.Has(func(s Step) bool { return s.Inner == "Combinations" || (s.Sequence != nil && s.Max == 0 && s.Min > 0) })
+	return p.Has(func(s Step) bool {
+		isUnboundedSequence := s.Sequence != nil && s.Min > 0 && s.Max == 0
+		return s.Inner == "Combinations" || isUnboundedSequence
+	})
 }
 
 // Has reports whether any step or sequence satisfies is.

@@ -145,7 +145,8 @@ func (b Builder) addSequence(link Link, inner Builder) Builder {
 	}
 	s := Step{Link: link, Min: 1, Max: 1, Inner: FollowedBy, Sequence: inner.steps}
 	if inner.within != 0 || inner.skip != NoSkip || inner.compare != nil {
-		b = b.failf("%s: Within, BreakTies and skip strategies apply to a whole pattern; call them on the outermost one", s.label())
+		b = b.failf("%s: Within, BreakTies and skip strategies apply to a whole pattern; "+
+			"call them on the outermost one", s.label())
 	}
 	b.steps = append(slices.Clip(b.steps), s)
 	return b

@@ -43,7 +43,8 @@ func (c *checker) checkSteps(steps []Step) {
 		if s.Sequence != nil {
 			c.checkSteps(s.Sequence)
 			if requiredSteps(s.Sequence) == 0 {
-				c.failf("%s: all its steps are optional; make one of them required, and the sequence optional", s.label())
+				c.failf("%s: all its steps are optional; "+
+					"make one of them required, and the sequence optional", s.label())
 			}
 			continue
 		}
@@ -65,7 +66,8 @@ func (c *checker) checkSteps(steps []Step) {
 func (c *checker) checkNegated(s, before Step) {
 	for _, last := range endOf(before) {
 		if last.Optional {
-			c.failf("step %q: %v cannot follow the optional %s; use one pattern with that step and one without it", s.Name, s.Link, last.label())
+			c.failf("step %q: %v cannot follow the optional %s; "+
+				"use one pattern with that step and one without it", s.Name, s.Link, last.label())
 			return
 		}
 		if last.Link == NotFollowedBy && s.Link == NotNext {
@@ -94,12 +96,15 @@ func (c *checker) checkLimits(b Builder) {
 	last := len(c.named) - 1
 	for _, s := range c.named[:last] {
 		if s.Link.negated() && s.Within > 0 {
-			c.failf("step %q: a negated step can have StepWithin only at the end of the pattern; give it to the next step", s.Name)
+			c.failf("step %q: a negated step can have StepWithin only at the end of the pattern; "+
+				"give it to the next step", s.Name)
 		}
 	}
-	limited := b.within > 0 || slices.ContainsFunc(endOf(b.steps[len(b.steps)-1]), func(s Step) bool { return s.Within > 0 })
+	end := endOf(b.steps[len(b.steps)-1])
+	limited := b.within > 0 || slices.ContainsFunc(end, func(s Step) bool { return s.Within > 0 })
 	if s := c.named[last]; s.Link == NotFollowedBy && !limited {
-		c.failf("it ends with the NotFollowedBy step %q and has no time limit, so it can never match; add Within or StepWithin", s.Name)
+		c.failf("it ends with the NotFollowedBy step %q and has no time limit, so it can never match; "+
+			"add Within or StepWithin", s.Name)
 	}
 }
 

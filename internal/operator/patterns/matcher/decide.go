@@ -140,7 +140,9 @@ func (m *Matcher) isStopped(step int, earlier Chain) bool {
 	if m.stops.satisfied&(1<<step) != 0 {
 		return true
 	}
-	return slices.ContainsFunc(s.stopsWhere, func(stop any) bool { return m.canRead(earlier) && m.host.UntilWhere(stop, earlier) })
+	return slices.ContainsFunc(s.stopsWhere, func(stop any) bool {
+		return m.canRead(earlier) && m.host.UntilWhere(stop, earlier)
+	})
 }
 
 // canRead reports whether a condition can read earlier. Otherwise it sets m.undecided.

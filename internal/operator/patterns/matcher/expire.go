@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// stepLimit is the time in milliseconds for which a partial match waits for a step, or for endBit, after its last record.
+// stepLimit is how long a partial match waits for a step, or for endBit, after its last record.
 type stepLimit struct {
 	bit    uint64
 	millis int64
@@ -109,7 +109,9 @@ func (m *Matcher) Expire(now int64) (timedOut int64) {
 	}
 	due := m.takeDue(now)
 	if m.timeouts {
-		slices.SortFunc(due, func(a, b Partial) int { return m.compareMatches(Held{a.First, a.Last}, Held{b.First, b.Last}) })
+		slices.SortFunc(due, func(a, b Partial) int {
+			return m.compareMatches(Held{a.First, a.Last}, Held{b.First, b.Last})
+		})
 	}
 	listed := len(m.Partials)
 	for _, p := range due {

@@ -45,7 +45,8 @@ func (m *Matcher) compareChains(lastA, lastB CaptureID) int {
 	equal := a.id.Record()
 	for len(as) > 0 && len(bs) > 0 {
 		a, b = as[len(as)-1], bs[len(bs)-1]
-		if order := cmp.Or(m.recordAfter(a, equal).compare(m.recordAfter(b, equal)), cmp.Compare(m.rank(a), m.rank(b))); order != 0 {
+		byRecord := m.recordAfter(a, equal).compare(m.recordAfter(b, equal))
+		if order := cmp.Or(byRecord, cmp.Compare(m.rank(a), m.rank(b))); order != 0 {
 			return order
 		}
 		// Two spans that agree in one record follow the same run, until the shorter ends.

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// StepsOf returns the steps of a result of Builder.String, numbered as in stored partial matches. Only their Name, their
-// Within and whether their Link is negated are meaningful. It returns nil for a text that it cannot read.
+// StepsOf returns the steps of a result of Builder.String, numbered as in stored partial matches. Only their Name,
+// their Within and whether their Link is negated are meaningful. It returns nil for a text that it cannot read.
 func StepsOf(description string) []Step {
 	b, rest := parse(description)
 	if rest != "" || len(b.errs) > 0 {

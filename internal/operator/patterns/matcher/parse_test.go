@@ -7,8 +7,8 @@ import (
 )
 
 func TestStepsOfADescriptionWithCallsInItsNames(t *testing.T) {
-	const description = `Begin("a.Next(\"x\").StepWithin(1s)").Times(2).NotNext("b").FollowedBy("c").StepWithin(1m0s).` +
-		`Within(1h0m0s).SkipToFirst("c")`
+	const description = `Begin("a.Next(\"x\").StepWithin(1s)").Times(2).NotNext("b").FollowedBy("c").` +
+		`StepWithin(1m0s).Within(1h0m0s).SkipToFirst("c")`
 	var got string
 	for _, s := range StepsOf(description) {
 		got += fmt.Sprintf("%v %s %v; ", s.Link, s.Name, s.Within)

@@ -69,10 +69,12 @@ func Compile(b Builder) (*Program, []error) {
 	}
 	u, fits := unroll(b.steps)
 	if !fits {
-		return nil, []error{fmt.Errorf("it has more than %d steps if those of a sequence count once for each repetition; "+
-			"lower the counts, or repeat the sequence with OneOrMore and count its records with Where", MaxSteps)}
+		return nil, []error{fmt.Errorf("it has more than %d steps if those of a sequence count once for each "+
+			"repetition; lower the counts, or repeat the sequence with OneOrMore and count its records with Where",
+			MaxSteps)}
 	}
-	p := &Program{Steps: u.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(u.steps))}
+	p := &Program{Steps: u.steps, Within: b.within.Milliseconds(), skip: b.skip}
+	p.after = make([]successors, len(u.steps))
 	p.hasSequences = slices.ContainsFunc(b.steps, func(s Step) bool { return s.Sequence != nil })
 	p.ShortestLimit = p.Within
 	p.Compare = b.compare
@@ -85,8 +87,8 @@ func Compile(b Builder) (*Program, []error) {
 			p.after[i].addLimit(1<<i, s.Within)
 		}
 		if !p.after[i].assignMarks(p.Steps, i) {
-			return nil, []error{fmt.Errorf("too many optional steps follow the step %q: together they may count %d, and "+
-				"each with both Greedy and Until counts twice; make one of them required", s.Name, MaxSteps-1)}
+			return nil, []error{fmt.Errorf("too many optional steps follow the step %q: together they may count "+
+				"%d, and each with both Greedy and Until counts twice; make one of them required", s.Name, MaxSteps-1)}
 		}
 		if p.after[i].endsAtOnce() {
 			p.final |= 1 << i

@@ -103,8 +103,9 @@ final class Driver {
         if (until == 0) {
             return;
         }
+        var target = (Triggerable<Integer, VoidNamespace>) operator;
         var timers = ((AbstractStreamOperator<String>) operator).getInternalTimerService(
-                "watermark-callbacks", VoidNamespaceSerializer.INSTANCE, (Triggerable<Integer, VoidNamespace>) operator);
+                "watermark-callbacks", VoidNamespaceSerializer.INSTANCE, target);
         for (JsonNode key : c.get("Actions").findValues("Key")) {
             operator.setCurrentKey(key.asInt());
             for (long time = 1; time <= until; time++) {

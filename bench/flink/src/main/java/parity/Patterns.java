@@ -25,16 +25,18 @@ final class Patterns {
     private static final int SUM_LIMIT = 12;
 
     static DataStream<String> apply(KeyedStream<Event, Integer> in, JsonNode spec) {
-        Pattern<Event, Event> p = steps(spec.get("Steps"), skip(spec.get("Skip").asText(), spec.get("SkipTo").asText()), 0);
+        AfterMatchSkipStrategy skip = skip(spec.get("Skip").asText(), spec.get("SkipTo").asText());
+        Pattern<Event, Event> p = steps(spec.get("Steps"), skip, 0);
         if (spec.get("Within").asLong() > 0) {
             p.within(Duration.ofMillis(spec.get("Within").asLong()));
         }
         EventComparator<Event> byKind = (a, b) -> a.kind - b.kind;
-        PatternStream<Event> matches = spec.get("BreakTies").asBoolean() ? CEP.pattern(in, p, byKind) : CEP.pattern(in, p);
+        PatternStream<Event> matches =
+                spec.get("BreakTies").asBoolean() ? CEP.pattern(in, p, byKind) : CEP.pattern(in, p);
         return matches.inEventTime().sideOutputLateData(Driver.LATE).process(new Describe(), Types.STRING);
     }
 
-    /** outerLimit is the time limit of the sequences around the steps, or 0. Flink takes limits only from single steps. */
+    /** outerLimit is the time limit of the sequences around the steps, or 0. A group of Flink has none. */
     private static Pattern<Event, Event> steps(JsonNode steps, AfterMatchSkipStrategy skip, long outerLimit) {
         Pattern<Event, Event> p = null;
         for (JsonNode s : steps) {
@@ -57,7 +59,8 @@ final class Patterns {
         return p;
     }
 
-    private static Pattern<Event, Event> addStep(Pattern<Event, Event> p, String link, String name, AfterMatchSkipStrategy skip) {
+    private static Pattern<Event, Event> addStep(
+            Pattern<Event, Event> p, String link, String name, AfterMatchSkipStrategy skip) {
         return switch (link) {
             case "Begin" -> Pattern.begin(name, skip);
             case "Next" -> p.next(name);
