@@ -19,8 +19,6 @@ const (
 	chunkRecords = 512
 	// cannotBegin is the note of a record that no step can capture as the first of a match.
 	cannotBegin = 1
-	// The strings of arriving records are prefetched prefetchRecords at a time, and twice as many ahead.
-	prefetchRecords = 4
 )
 
 // ordering is the part of a matchOp that orders records once for the whole subtask. A record waits in the queue,
@@ -113,13 +111,8 @@ func (o *matchOp) receive(rows *stage.Rows) error {
 		return o.toTimelines(rows)
 	}
 	o.Count(rows, rows.Times)
-	strings := rows.Strings()
-	strings.Prefetch(0, 2*prefetchRecords)
 	closed := max(o.Watermark, o.restoredUntil, connector.NoTimestamp)
 	for i, at := range rows.Times {
-		if i%prefetchRecords == 0 {
-			strings.Prefetch(i+2*prefetchRecords, prefetchRecords)
-		}
 		if at <= closed {
 			o.bypassing.AddKeyed(rows, i)
 			continue
