@@ -25,10 +25,6 @@ func TestInvalidPatternsAreBuildErrors(t *testing.T) {
 	for i := range 63 {
 		long = long.Next(fmt.Sprint(i), isA)
 	}
-	reserving := a
-	for i := range 32 {
-		reserving = reserving.Next(fmt.Sprint(i), isA).AtLeast(0).Greedy().Until(isB)
-	}
 	var zero pattern.Pattern[event]
 	for _, c := range []struct {
 		pattern pattern.Pattern[event]
@@ -38,7 +34,6 @@ func TestInvalidPatternsAreBuildErrors(t *testing.T) {
 		{zero.Next("a", isA), "starts with pattern.Begin"},
 		{zero.Times(2), "starts with pattern.Begin"},
 		{long, "it has 64 steps"},
-		{reserving, `too many optional steps follow the step "a"`},
 		{a.Optional(), "all its steps are optional"},
 		{a.Between(0, 2).Next("b", isB).Optional(), "all its steps are optional"},
 		{a.Next("a", isB), `two steps have the name "a"`},

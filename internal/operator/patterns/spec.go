@@ -67,8 +67,10 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	for _, err := range errs {
 		c.Failf("invalid pattern: %w", err)
 	}
-	for _, warning := range p.Warnings() {
-		c.Warnf("%s", warning)
+	if program != nil {
+		for _, warning := range program.Warnings {
+			c.Warnf("%s", warning)
+		}
 	}
 	s.program = program
 	s.pattern = p.String()

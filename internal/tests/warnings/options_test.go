@@ -4,6 +4,7 @@ package warnings
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,6 +53,29 @@ func TestGreedyWithoutEffectIsReported(t *testing.T) {
 				t.Errorf("got the alerts %v, want the lengths %v", alerts, c.lengths)
 			}
 		})
+	}
+}
+
+// A partial match has too few bits to remember which of so many steps Until has ended.
+func TestTooManyReservingStepsAreReported(t *testing.T) {
+	is := func(n int64) func(event) bool { return func(e event) bool { return e.N == n } }
+	for required, want := range map[int]string{-1: `too many optional steps follow the step "a"`, 16: ""} {
+		p := pattern.Begin("a", is(1))
+		for i := range 32 {
+			if i == required {
+				p = p.Next("required", is(1))
+			}
+			p = p.Next(fmt.Sprint(i), is(2)).AtLeast(0).Greedy().Until(is(3))
+		}
+		alerts, warnings := finish(t, func(j *stream.Job) events {
+			in := input(j, event{"api", 1, 0}, event{"api", 1, 1}, event{"api", 0, 2})
+			return stream.Match(stream.KeyBy(in, keyOf), "alerts", p.Next("end", is(0)).Within(time.Minute),
+				func(key string, _ pattern.Match[event]) event { return event{Key: key} })
+		})
+		wantWarning(t, warnings, want)
+		if len(alerts) != 1 {
+			t.Errorf("got the alerts %v, want one", alerts)
+		}
 	}
 }
 

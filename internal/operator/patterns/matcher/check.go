@@ -108,10 +108,8 @@ func (c *checker) checkLimits(b Builder) {
 	}
 }
 
-// Warnings names the steps on which Greedy has no effect, each with a remedy.
-func (b Builder) Warnings() []string { return warningsOf(b.steps, true) }
-
-// warningsOf is Warnings for some steps. final is true if no step can follow them.
+// warningsOf names the steps on which Greedy has no effect, each with a remedy. final is true if no step can follow
+// them.
 func warningsOf(steps []Step, final bool) (warnings []string) {
 	// Snapshots store the description of the steps, so even the removal of an unused Greedy is a change.
 	const needsRebuild = "; a job that has state must then rebuild it, because a restore refuses a changed pattern"

@@ -21,6 +21,8 @@ type Program struct {
 	ShortestLimit int64
 	// Compare is nil, or the function by which the caller of Accept orders records with equal times.
 	Compare any
+	// Warnings names the steps that do not work as they are written, each with a remedy.
+	Warnings []string
 
 	skip   SkipKind
 	skipTo int
@@ -78,6 +80,7 @@ func Compile(b Builder) (*Program, []error) {
 	p.hasSequences = slices.ContainsFunc(b.steps, func(s Step) bool { return s.Sequence != nil })
 	p.ShortestLimit = p.Within
 	p.Compare = b.compare
+	p.Warnings = warningsOf(b.steps, true)
 	p.skipTo = p.StepNamed(b.skipTo)
 	p.first = u.successorsFrom(0)
 	p.final = endBit
@@ -87,8 +90,10 @@ func Compile(b Builder) (*Program, []error) {
 			p.after[i].addLimit(1<<i, s.Within)
 		}
 		if !p.after[i].assignMarks(p.Steps, i) {
-			return nil, []error{fmt.Errorf("too many optional steps follow the step %q: together they may count "+
-				"%d, and each with both Greedy and Until counts twice; make one of them required", s.Name, MaxSteps-1)}
+			// Such patterns are valid in released programs, so this cannot be an error.
+			p.Warnings = append(p.Warnings, fmt.Sprintf("too many optional steps follow the step %q, so Until does "+
+				"not end the reservations of the last ones, and matches can be lost; together they may count %d, "+
+				"and each with both Greedy and Until counts twice; make one of them required", s.Name, MaxSteps-1))
 		}
 		if p.after[i].endsAtOnce() {
 			p.final |= 1 << i

@@ -9,7 +9,7 @@ type reservation struct {
 	// behind holds those steps, and endBit if the end of the pattern is among them.
 	behind uint64
 	// mark is the bit of Partial.Waiting that is set once Until has ended the reservation. It is 0 if the step has no
-	// Until, and before the first record of a match.
+	// Until, before the first record of a match, and if no bit is left.
 	mark uint64
 }
 
