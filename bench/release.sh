@@ -107,7 +107,8 @@ compare_release() { # [COMMIT] [JOB ...]
   fi
   if ! git rev-parse -q --verify "$commit^{commit}" > /dev/null; then
     echo "$commit is neither a commit of this clone nor one of the jobs ${release_jobs[*]}" >&2
-    echo "a shallow clone needs \"git fetch --unshallow\"" >&2
+    [ "$(git rev-parse --is-shallow-repository)" = false ] ||
+      echo "this clone is shallow; run git fetch --unshallow" >&2
     return 2
   fi
   [ $# -gt 0 ] || set -- "${release_jobs[@]}"

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// advanceBudget is the largest number of timers that fire between two checks for
+// advanceBudget is the largest number of timers that each operator of a task fires between two checks for
 // control messages.
 const advanceBudget = 1024
 
@@ -19,7 +19,7 @@ type outcome int
 const (
 	worked  outcome = iota
 	noInput         // nothing to read
-	full            // an output has no room
+	full            // an output has no room, or the gate of a source is closed
 	pending         // an Asynchronous operator needs results before the task can go on
 )
 
@@ -43,7 +43,7 @@ func (t *Task) step(now time.Time) (outcome, error) {
 		_, err := t.stepInput(now) // Even without input, the task must not wait, because timers may be due.
 		return worked, err
 	}
-	if more, err := t.processingTime(); more || err != nil {
+	if fired, err := t.processingTime(); fired || err != nil {
 		if t.firingSince.IsZero() {
 			t.firingSince = now
 		}
@@ -66,9 +66,9 @@ func (t *Task) timersYield(now time.Time) bool {
 
 // stepInput continues an advance of event time, or reads one element. The first case that has work takes the step.
 //
-// Three cases read: pollSource, stepAsync and pollInputs. Each task uses one of them, and returns its outcome even if
-// it has found nothing. A case that stood after the task's reading case would thus never run. The comment of each case
-// gives the reason for its place, relative to the case that follows it.
+// Outside an advance, a task reads in one of three cases: pollSource, stepAsync or pollInputs. That case returns its
+// outcome even if it has found nothing, so a case that stood after it would never run. The comment of each case says
+// which others it must precede, and why.
 func (t *Task) stepInput(now time.Time) (outcome, error) {
 	// An advance must precede the reading cases, or a record would overtake the timers of an earlier watermark. It
 	// also precedes endDueEpoch, so that an epoch shows all results of its watermarks unless a barrier must pass. Its
@@ -90,8 +90,8 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 	if passed, err := t.passLoaded(); passed || err != nil {
 		return worked, err
 	}
-	// Sources send both ends too, so both must precede pollSource. Otherwise a source that never ends would not send
-	// BacklogEnd, and a scheduled run would not stop.
+	// Sources send both ends too, so both must precede pollSource. Otherwise no source would send them, and a scheduled
+	// run would not stop.
 	if did, err := t.passBacklogEnd(now); did || err != nil {
 		return worked, err
 	}

@@ -71,18 +71,19 @@ func (c *Cache) shrinkTo(target int, pass evictionPass) {
 	c.unpinAll()
 	// If small entries fill the arena, spilling frees nothing, and the heads should go like all other keys.
 	hasLargeEntries := c.spill != nil && s.arena.Live() > s.Len()*minSpilledTail
-	// A turn takes up to 1/evictShare of a table. After this many, the hands may have passed all entries twice, so
-	// spilling alone has not been enough.
+	// If spilling has not been enough after this many turns, the heads go too. In tables of up to evictTogether *
+	// evictShare entries, the hands may have passed each entry twice by then. In larger tables they have not.
 	spillingTurns := 2 * evictShare * len(s.tables)
-	// fruitless counts the consecutive turns that have freed nothing.
+	// The target includes any state by time, unlike the test in trim: the first eviction makes the store use its tier,
+	// and that state must then move to the store too. fruitless counts the consecutive turns that have freed nothing.
 	for turns, fruitless := 0, 0; s.arena.Live() > target && fruitless < len(s.tables); turns++ {
 		pass.keepHeads = hasLargeEntries && turns < spillingTurns
 		fruitless++
-		used := s.tables[c.turn].used
-		if used > 0 && c.evict(c.turn, min(max(used/evictShare, 1), evictTogether), pass) > 0 {
+		used := s.tables[c.nextTable].used
+		if used > 0 && c.evict(c.nextTable, min(max(used/evictShare, 1), evictTogether), pass) > 0 {
 			fruitless = 0
 		}
-		c.turn = (c.turn + 1) % len(s.tables)
+		c.nextTable = (c.nextTable + 1) % len(s.tables)
 	}
 	c.commitEvictions()
 }
@@ -101,7 +102,8 @@ func (c *Cache) hasGrown() bool {
 	return grown > minBuffer && grown > c.bufferBytes()
 }
 
-// endBatch follows the removal of the empty entries of a batch with a number of records.
+// endBatch does the cache's work at the end of a batch of that many records: it sweeps the tier, and updates the
+// estimates. The batch's empty entries must have been removed.
 func (c *Cache) endBatch(records int) {
 	for _, s := range c.store.sweeps {
 		c.sweepTier(s, records)

@@ -20,8 +20,8 @@ func (c *core) MayEverKeepByTime() bool { return c.CanKeepByTime() || c.cache.le
 
 // ChargeByTime charges the share with the arena as it is now, and with a change in the bytes that state by time
 // takes outside the arena. It returns the bytes by which the state by time may still grow, which can be negative.
-// From now on the store evicts nothing to make room for the state by time, so the caller must shrink it if the
-// result is negative. No batch may be bound.
+// From now on the state by time causes no eviction, so the caller must shrink it if the result is
+// negative. No batch may be bound.
 func (c *Cache) ChargeByTime(change int64) (room int64) {
 	c.keepsByTime = true
 	if change != 0 {
@@ -37,7 +37,7 @@ func (c *Cache) ChargeByTime(change int64) (room int64) {
 // entries to make room for what is left of the state by time.
 func (c *Cache) AbsorbByTime() { c.keepsByTime = false }
 
-// bytesByTime returns the bytes of the arena for which the store evicts nothing.
+// bytesByTime returns the bytes of the arena that must not cause an eviction.
 func (c *Cache) bytesByTime() (n int) {
 	if c.keepsByTime {
 		for _, f := range c.store.fields {

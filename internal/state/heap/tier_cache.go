@@ -33,9 +33,9 @@ type Cache struct {
 	share *memory.Share
 	// layout is Options.Layout, and is not nil.
 	layout []snapshot.State
-	// alwaysFlush is Options.AlwaysFlush.
+	// alwaysFlush lets snapshots be stored as the files of the tier; see Options.AlwaysFlush.
 	alwaysFlush bool
-	// awaitTurn is Options.Turn.
+	// awaitTurn limits the number of stores that flush at once; see Options.Turn.
 	awaitTurn func() (done func())
 
 	// What the tier holds.
@@ -58,10 +58,10 @@ type Cache struct {
 
 	// batch numbers the batches, in steps of batchStep. It wraps around.
 	batch uint32
-	// turn is the next table to evict from when the arena is full.
-	turn     int
-	turnover turnover
-	heavy    heavyKey
+	// nextTable is the next table to evict from when the arena is full.
+	nextTable int
+	turnover  turnover
+	heavy     heavyKey
 	// changes holds the uncommitted evictions, or nil. changeBytes is their size.
 	changes     Changes
 	changeBytes int

@@ -7,9 +7,8 @@ import "github.com/weirstream/weir/internal/state/entry"
 // per page and not in the entry, because a snapshot may be reading the entry.
 
 const (
-	// evictTogether is the minimum number of entries evicted from a table at a time. In a small
-	// table the minimum is 1/evictShare of its entries. Evicting only what one batch needs would cost a commit to the
-	// tier for every batch.
+	// The clock evicts evictTogether entries from a table at a time, or 1/evictShare of a small table. A batch that
+	// needs more gets more. Evicting only what it needs would cost a commit to the tier for every batch.
 	evictTogether = 64
 	evictShare    = 8
 	// handStride is how many pages the hand advances at a time. It is odd, so the hand reaches

@@ -4,18 +4,38 @@ import "github.com/weirstream/weir/internal/state/entry"
 
 // This file says which entries may be evicted. Three loops select candidates: the clock (advanceHand), a round
 // (evictOldest) and the removal of empty entries (dropVacant). Each passes its candidates to tryEvict, so all obey the
-// same rules. To add a rule, add a case to verdictOn.
+// same rules. To add a rule, add a case to verdictOn. It can use the entry, and the cause of the pass.
 //
-// A rule may keep any entry without making a result wrong. If too many stay, though, the table grows beyond the share
-// (makeRoom) or the arena stays above its limit, so a rule should keep few entries, or keep them only for a while.
+// A rule may keep any entry without making a result wrong, but it should keep few entries, or keep them only for a
+// while. Otherwise the table grows beyond the share (makeRoom), or the arena stays above its limit. Then each batch
+// also scans the tables in vain, and waits for any flush in progress (evict).
+
+// evictionCause is the reason for which a loop evicts.
+type evictionCause uint8
+
+const (
+	// forRoom makes room for keys, or brings the arena back to its limit after a batch, a checkpoint or a restore.
+	forRoom evictionCause = iota
+	// forTimers brings the arena back to its limit after a step of an advance.
+	forTimers
+	// forRecall shrinks the arena because the budget has recalled memory.
+	forRecall
+	// forHalving lets the entries fit in a table of half the size, because the budget has recalled memory.
+	forHalving
+)
+
+// canFollowEveryStep reports whether an advance can be interrupted for this cause without end. The stage answers a
+// recall between two steps too, and the budget may repeat it. A table, though, can be halved only a few times.
+func (c evictionCause) canFollowEveryStep() bool { return c == forTimers || c == forRecall }
 
 // evictionPass describes the circumstances in which a loop evicts.
 type evictionPass struct {
-	// flushing is true if a snapshot's flush is in progress.
+	// cause is the only field that the caller of trim or evict chooses.
+	cause evictionCause
+	// flushing is true if a snapshot's flush is in progress. evict sets it; the other loops do not run during a flush.
 	flushing bool
-	// afterStep is true if such a pass can follow every step of an advance.
-	afterStep bool
-	// keepHeads is true if memory is short because of large collections, and not because of many keys.
+	// keepHeads is true if memory is short because of large collections, and not because of many keys. shrinkTo sets
+	// it. A head is what a spilled collection leaves in its entry.
 	keepHeads bool
 }
 
@@ -37,7 +57,8 @@ func (c *Cache) verdictOn(p entry.Ptr, pass evictionPass) verdict {
 	bits := *entry.Bits(p)
 	switch {
 	case c.ageOf(p) == 0:
-		// The current batch, or the current step of an advance, has pinned the entry and holds a pointer to it.
+		// The current batch, or the current step of an advance, has pinned the entry and holds a pointer to it. A
+		// pass between batches begins with unpinAll, so this rule keeps nothing from it.
 		return mustStay
 	case pass.flushing && c.isDirty(c.store.metaOf(p)):
 		// The flush writes the entry as it was at the barrier, and would overwrite the newer row of an eviction. A row
@@ -46,7 +67,7 @@ func (c *Cache) verdictOn(p entry.Ptr, pass evictionPass) verdict {
 	case bits&entry.Present == 0:
 		// The entry only waits for its deletion to be written. The rules below concern timers and large state.
 		return mayEvict
-	case pass.afterStep && bits&entry.Displaced != 0:
+	case pass.cause.canFollowEveryStep() && bits&entry.Displaced != 0:
 		// Evicting a displaced entry adds a timer reference (detachTimers), which may be due. If each step added as
 		// many references as it handles, the advance would never end.
 		return mustStay

@@ -2,7 +2,7 @@ package heap
 
 // A store may take memory that no other store needs yet. This file returns that memory when the budget recalls it.
 
-// OnRecall is memory.Share.OnRecall.
+// OnRecall sets the function by which the budget asks for a call of ReturnMemory; see memory.Share.OnRecall.
 func (c *Cache) OnRecall(recall func()) { c.share.OnRecall(recall) }
 
 // ReturnMemory ends the current batch and, while the budget is overdrawn, shrinks the store towards an even part
@@ -13,8 +13,7 @@ func (c *Cache) ReturnMemory() {
 		return
 	}
 	before := c.store.Footprint()
-	// The stage answers a recall between two steps of an advance too, and the budget may repeat it.
-	pass := evictionPass{afterStep: true}
+	pass := evictionPass{cause: forRecall}
 	c.charge()
 	// The tables go first, because the arena's limit is what they leave of the share.
 	c.shrinkTables()
@@ -61,9 +60,7 @@ func (c *Cache) halve(g int) bool {
 	if t.used > c.store.limit(size) {
 		c.store.stopDeltas()
 		c.unpinAll()
-		// Displaced entries may go even during an advance. A table can be halved only a few times, so the references
-		// that this adds cannot keep the advance from ending.
-		c.evict(g, t.used-c.store.limit(size), evictionPass{})
+		c.evict(g, t.used-c.store.limit(size), evictionPass{cause: forHalving})
 		c.commitEvictions()
 	}
 	if t.used > c.store.limit(size) {

@@ -197,7 +197,7 @@ func (c *core) endAdvance(fired int) {
 	// A removal moves other entries, to which domain.entries may point. So the entries that have become empty stay
 	// until the call ends.
 	c.removeEmpties()
-	c.maintain(fired, evictionPass{afterStep: true})
+	c.maintain(fired, evictionPass{cause: forTimers})
 }
 
 // nextDue returns the earliest reference at or before to, and its entry or nil. budget is the number of references

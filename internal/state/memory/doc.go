@@ -23,18 +23,19 @@
 // # When memory returns to the system
 //
 // Freed memory is kept for reuse, because the first touch of a page is the largest cost. It goes from
-// an arena to the pool, and from there to the system, and each step has its own conditions. Nothing
-// runs in the background: each step happens within a call by an owner of memory.
+// an arena to the pool, and from there to the system, and each step has its own conditions. This package
+// runs nothing in the background: each step happens within a call by an owner of memory.
 //
-// Arena.Free only makes a block reusable in its arena, as soon as no pending snapshot reads it.
+// Arena.Free usually only makes a block reusable in its arena, once no pending snapshot reads it.
 // Blocks never move, so a single live block keeps its whole run, which has up to 64 KiB unless the
 // block is larger. An empty run goes to the pool, where other stores can use it, in these cases:
 //
 //   - After a peak. The owner calls Arena.Tidy regularly. When the arena's Tide reports a fall and no
 //     snapshot is pending, the next calls release the empty runs, and keep new blocks out of the sparse
-//     runs so that those become empty too (giveback.go). A Tide reports a fall by a third at once,
-//     unless the amount grew back soon after the last fall. Then it must first stay low for 64
-//     checkpoints or about 16,000 batches. Tidy leaves an arena of up to 1 MiB alone.
+//     runs. Such a run goes to the pool when its last block is freed (giveback.go). A Tide reports a
+//     fall by a third at once, unless the amount grew back soon after the last fall. Then it must first
+//     stay low for about 16,000 calls, or for 64 that find it unchanged. The owner makes a call after
+//     each batch, advance and checkpoint. Tidy leaves an arena of up to 1 MiB alone.
 //   - Tidy finds the arena above the limit that the owner passes.
 //   - Alloc finds no free block of the right size, and merges free blocks before it grows the arena
 //     (Arena.refill).

@@ -2,7 +2,7 @@ package memory
 
 const (
 	// After a refill, the amount must stay low for refillCalls calls of HasFallen. A call that finds the amount unchanged
-	// counts as idleCalls, as does the one at each checkpoint. So the wait is 64 checkpoints or about 16,000 batches.
+	// counts as idleCalls, as does the one at each checkpoint. So the wait is 64 such calls, or about 16,000 others.
 	refillCalls = 1 << 14
 	idleCalls   = 1 << 8
 )
