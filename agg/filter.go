@@ -46,9 +46,16 @@ func (f *filter[In, Acc, Out]) Add(acc *Acc, in In) error {
 	return f.inner.Add(acc, in)
 }
 
+func (f *filter[In, Acc, Out]) Result(acc *Acc) (result Out, ok bool) {
+	// Pair passes on the value of an aggregator without a result. For Avg that is NaN, which JSON cannot encode.
+	if value, ok := f.inner.Result(acc); ok {
+		return value, true
+	}
+	return result, false
+}
+
 func (f *filter[In, Acc, Out]) Init(acc *Acc)               { f.inner.Init(acc) }
 func (f *filter[In, Acc, Out]) Merge(acc, other *Acc) error { return f.inner.Merge(acc, other) }
-func (f *filter[In, Acc, Out]) Result(acc *Acc) (Out, bool) { return f.inner.Result(acc) }
 func (f *filter[In, Acc, Out]) Kind() string                { return f.inner.Kind() }
 func (f *filter[In, Acc, Out]) Skipped(acc *Acc) int64      { return Skipped(f.inner, acc) }
 func (f *filter[In, Acc, Out]) Commutative() bool           { return commutative(f.inner) }

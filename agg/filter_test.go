@@ -31,7 +31,7 @@ func checkFilter[Acc, Out any](t *testing.T, a agg.Aggregator[int64, Acc, Out], 
 	t.Helper()
 	filtered := agg.Filter(a, even)
 	checkOptionalMethods(t, a, filtered)
-	if got, ok := result(t, filtered, 1, 3); ok != isZero || ok && !reflect.ValueOf(got).IsZero() {
+	if got, ok := result(t, filtered, 1, 3); ok != isZero || !reflect.ValueOf(&got).Elem().IsZero() {
 		t.Errorf("%s of no records is %v, %t", a.Kind(), got, ok)
 	}
 
