@@ -105,7 +105,7 @@ func (p Pattern[T]) Greedy() Pattern[T] { return Pattern[T](matcher.Builder(p).G
 
 // Until ends the repetition of the last step at a record that satisfies stop. The step never
 // captures such a record. From that record on, a greedy step reserves nothing, even if it is optional
-// and has no record yet.
+// and has no record yet. A step without a record still waits for its first one.
 func (p Pattern[T]) Until(stop func(T) bool) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Until("Until", stop, nil, stop == nil))
 }

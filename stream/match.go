@@ -19,7 +19,7 @@ import (
 // wait.
 //
 // The operator stores the records that wait for the watermark and those that a partial match has
-// captured; see RecordCodec and MigrateRecords. Without Pattern.Within, a partial match can stay in
+// captured; see RecordCodec and MigrateRecords. Without a time limit, a partial match can stay in
 // state indefinitely. See also TimedOutTo, ShedTo and MaxPartialMatches.
 //
 // A restore is refused if the pattern has changed in anything but its conditions, BreakTies and time limits.

@@ -32,6 +32,7 @@ func TestGreedyWithoutEffectIsReported(t *testing.T) {
 	isError, isSuccess := func(e event) bool { return e.N == 1 }, func(e event) bool { return e.N == 0 }
 	errors := pattern.Begin("a", isError)
 	run := errors.AtLeast(2).Greedy()
+	quiet := run.NotFollowedBy("end", func(event) bool { return false })
 	for name, c := range map[string]struct {
 		pattern pattern.Pattern[event]
 		lengths []int64
@@ -40,7 +41,9 @@ func TestGreedyWithoutEffectIsReported(t *testing.T) {
 		"last step":       {run, []int64{2, 2, 2}, `operator "alerts": Greedy has no effect on the last step "a"`},
 		"fixed number":    {errors.Times(6).Greedy().Next("b", isSuccess), []int64{6}, "a fixed number of records"},
 		"end of the run":  {run.Next("b", isSuccess), []int64{6}, ""},
-		"end of the time": {run.NotFollowedBy("end", func(event) bool { return false }), []int64{6}, ""},
+		"end of the time": {quiet, []int64{6}, ""},
+		"limit of a step": {quiet.StepWithin(30 * time.Second), []int64{6}, ""},
+		"limit too long":  {quiet.StepWithin(time.Minute), []int64{6}, `StepWithin(1m0s) has no effect on the step`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			alerts, warnings := finish(t, func(j *stream.Job) events {

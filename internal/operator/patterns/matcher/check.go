@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // checker collects the mistakes that concern more than one call of the builder.
@@ -127,6 +128,20 @@ func warningsOf(steps []Step, final bool) (warnings []string) {
 				"emitted as soon as it is complete; add a step for the record that ends the run, or wait for a time "+
 				"limit with a final NotFollowedBy whose condition is always false"+needsRebuild, s.Name))
 		}
+	}
+	return warnings
+}
+
+// unreachableLimits names the steps whose StepWithin can never pass before the limit of the pattern, which is 0 if
+// there is none.
+func unreachableLimits(steps []Step, within time.Duration) (warnings []string) {
+	for _, s := range steps {
+		// The previous record of a match is never before its first.
+		if within > 0 && s.Within >= within {
+			warnings = append(warnings, fmt.Sprintf("StepWithin(%v) has no effect on the %s, because Within(%v) "+
+				"ends each partial match no later; raise or remove Within", s.Within, s.label(), within))
+		}
+		warnings = append(warnings, unreachableLimits(s.Sequence, within)...)
 	}
 	return warnings
 }

@@ -72,15 +72,15 @@ func Compile(b Builder) (*Program, []error) {
 	u, fits := unroll(b.steps)
 	if !fits {
 		return nil, []error{fmt.Errorf("it has more than %d steps if those of a sequence count once for each "+
-			"repetition; lower the counts, or repeat the sequence with OneOrMore and count its records with Where",
-			MaxSteps)}
+			"repetition; lower the counts, or repeat the sequence with OneOrMore and let a Where of the step "+
+			"after it count its records", MaxSteps)}
 	}
 	p := &Program{Steps: u.steps, Within: b.within.Milliseconds(), skip: b.skip}
 	p.after = make([]successors, len(u.steps))
 	p.hasSequences = slices.ContainsFunc(b.steps, func(s Step) bool { return s.Sequence != nil })
 	p.ShortestLimit = p.Within
 	p.Compare = b.compare
-	p.Warnings = warningsOf(b.steps, true)
+	p.Warnings = append(warningsOf(b.steps, true), unreachableLimits(b.steps, b.within)...)
 	p.skipTo = p.StepNamed(b.skipTo)
 	p.first = u.successorsFrom(0)
 	p.final = endBit
