@@ -186,6 +186,9 @@ func aggregateChanges() map[string][]change {
 	top := func(n int) job { return windows(tumbling, agg.Top(n, event.value)) }
 	topN := func(n int) job { return windows(tumbling, agg.TopN(n, score, codec.JSON[event]())) }
 	distinct := func(accuracy float64) job { return running(agg.Distinct(event.value, agg.Accuracy(accuracy))) }
+	sumAbove := func(least int64) job {
+		return running(agg.Filter(agg.Sum(event.value), func(e event) bool { return e.At > least }))
+	}
 	session, days := window.Session(10*ms), window.Days(time.UTC)
 	return map[string][]change{
 		"An aggregate is added to `agg.Fields`": {
@@ -197,6 +200,14 @@ func aggregateChanges() map[string][]change {
 		},
 		"An aggregate is removed from `agg.Fields`":     {{running(all), running(agg.Fields(sum)), "a5 | a2", "{0 7 []}@2", "aggregate Best is dropped"}},
 		"A field of `agg.Fields` is renamed with a tag": {{running(agg.Fields(sum)), running(total), "a5 | a2", "{7}@2", ""}},
+		"`agg.Filter` is added or removed, or its condition changes": {
+			{running(agg.Sum(event.value)), sumAbove(3), "a2 | a5 a1", "7@1 7@5", ""},
+			{sumAbove(3), running(agg.Sum(event.value)), "a2 a5 | a1", "6@1", ""},
+			{sumAbove(3), sumAbove(1), "a2 a5 | a3", "8@3", ""},
+		},
+		"One of `agg.Variance`, `StdDev`, `VariancePop` and `StdDevPop` replaces another": {
+			{running(agg.Variance(event.value)), running(agg.StdDevPop(event.value)), "a5 | a1", "2@1", ""},
+		},
 		"The aggregator, its accuracy, or the type of its score": {
 			refused(counts(tumbling), windows(tumbling, agg.Sum(event.value)), "stream.MigrateAccumulator, "+rebuild),
 			refused(distinct(0.1), distinct(0.01), "stream.MigrateAccumulator, "+rebuild),
