@@ -10,14 +10,13 @@ import "github.com/weirstream/weir/internal/state/entry"
 // while. Otherwise the table grows beyond the share (makeRoom), or the arena stays above its limit. Then each batch
 // also scans the tables in vain, and waits for any flush in progress (evict).
 
-// evictionCause is the reason for which a loop evicts.
+// evictionCause is the reason for which a loop evicts. With the zero value, it makes room for keys, or brings the arena
+// back to its limit after a batch, a checkpoint or a restore.
 type evictionCause uint8
 
 const (
-	// forRoom makes room for keys, or brings the arena back to its limit after a batch, a checkpoint or a restore.
-	forRoom evictionCause = iota
 	// forTimers brings the arena back to its limit after a step of an advance.
-	forTimers
+	forTimers evictionCause = iota + 1
 	// forRecall shrinks the arena because the budget has recalled memory.
 	forRecall
 	// forHalving lets the entries fit in a table of half the size, because the budget has recalled memory.

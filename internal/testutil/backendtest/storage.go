@@ -110,7 +110,7 @@ func (r *run[K]) readStored(m *modelSnapshot[K]) {
 			return fmt.Errorf("section %s occurs twice or is outside key groups %v", name, m.stored.Groups)
 		}
 		seen[name] = true
-		m.sections = append(m.sections, section{group, st, count, bytes.Clone(data)})
+		m.sections = append(m.sections, section{Group: group, State: st, Count: count, Data: bytes.Clone(data)})
 		return nil
 	})
 }
