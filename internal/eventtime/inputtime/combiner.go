@@ -154,6 +154,9 @@ func (c *Combiner) recompute() {
 	var lowest, highestIdle *channel
 	var in [ended + 1]int
 	c.tied = 0
+	for i := range c.edges {
+		c.edges[i].hasCounted = false
+	}
 	for i := range c.channels {
 		ch := &c.channels[i]
 		if ch.state == counted {
@@ -161,6 +164,7 @@ func (c *Combiner) recompute() {
 		}
 		ch.state = c.stateOf(ch)
 		in[ch.state]++
+		ch.edge.hasCounted = ch.edge.hasCounted || ch.state == counted
 		switch {
 		case ch.state == counted && (lowest == nil || ch.watermark < lowest.watermark):
 			lowest = ch
@@ -213,6 +217,10 @@ func (c *Combiner) follow(leader *channel, to int64) {
 // in OvertakeQuiet.
 func (c *Combiner) limit(ch, leader *channel, overtakesQuiet bool) int64 {
 	switch {
+	case ch.edge.sharesTime && ch.edge.hasCounted:
+		// The watermark of one subtask can stem from records that another has read, and whose active status is still on
+		// its way. That subtask sends the same watermark after them, so waiting stalls nothing.
+		return ch.watermark
 	case ch.state == behind && c.isAboutToCatchUp(ch):
 		return ch.watermark
 	case ch.edge == leader.edge:

@@ -13,6 +13,8 @@ type Origin struct {
 	Bound int64
 	// HidesBound is true if it makes watermarks and Bound is 0. A custom generator can then trail by any amount.
 	HidesBound bool
+	// SharesTime is true if all subtasks emit the watermark of the source as a whole, even while they are idle.
+	SharesTime bool
 	// InputDelay is the most by which the operators before an assigner hold the watermark back, in milliseconds.
 	InputDelay int64
 	// Assigns is true for an operator. Derived is true if that operator gets its records from other origins.
@@ -95,6 +97,11 @@ type edge struct {
 	stored int64
 	// origins is the number of origins whose watermarks the edge carries.
 	origins int
+	// sharesTime is true if each channel carries the watermarks of one subtask of an origin with SharesTime, and no
+	// others.
+	sharesTime bool
+	// hasCounted is true if any of its channels counts. Combiner.recompute sets it.
+	hasCounted bool
 }
 
 // distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to
@@ -141,6 +148,7 @@ func (c *Combiner) computeLags() {
 			}
 			o := c.origin(r.ID)
 			e.origins++
+			e.sharesTime = e.origins == 1 && r.SharesTime && !r.Shuffled
 			e.stored = max(e.stored, earlier(o.stored, r.MaxDelay))
 			own := max(r.Bound, o.delay)
 			e.minLag = min(e.minLag, r.MinDelay+own)

@@ -67,6 +67,8 @@ func (tr *trace) addOrigin(kind, name string, options []string) {
 			o.InputDelay = tr.duration(value)
 		case "custom":
 			o.HidesBound = true
+		case "shares-time":
+			o.SharesTime = true
 		default:
 			tr.t.Fatalf("unknown option %q", option)
 		}
