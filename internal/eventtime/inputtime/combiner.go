@@ -155,7 +155,7 @@ func (c *Combiner) recompute() {
 	var in [ended + 1]int
 	c.tied = 0
 	for i := range c.edges {
-		c.edges[i].hasCounted = false
+		c.edges[i].highest = none
 	}
 	for i := range c.channels {
 		ch := &c.channels[i]
@@ -164,7 +164,9 @@ func (c *Combiner) recompute() {
 		}
 		ch.state = c.stateOf(ch)
 		in[ch.state]++
-		ch.edge.hasCounted = ch.edge.hasCounted || ch.state == counted
+		if ch.state != ended {
+			ch.edge.highest = max(ch.edge.highest, ch.watermark)
+		}
 		switch {
 		case ch.state == counted && (lowest == nil || ch.watermark < lowest.watermark):
 			lowest = ch
@@ -217,7 +219,7 @@ func (c *Combiner) follow(leader *channel, to int64) {
 // in OvertakeQuiet.
 func (c *Combiner) limit(ch, leader *channel, overtakesQuiet bool) int64 {
 	switch {
-	case ch.edge.sharesTime && ch.edge.hasCounted:
+	case ch.edge.sharesTime && ch.watermark < ch.edge.highest:
 		// The watermark of one subtask can stem from records that another has read, and whose active status is still on
 		// its way. That subtask sends the same watermark after them, so waiting stalls nothing.
 		return ch.watermark

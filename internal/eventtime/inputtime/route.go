@@ -100,8 +100,8 @@ type edge struct {
 	// sharesTime is true if each channel carries the watermarks of one subtask of an origin with SharesTime, and no
 	// others.
 	sharesTime bool
-	// hasCounted is true if any of its channels counts. Combiner.recompute sets it.
-	hasCounted bool
+	// highest is the highest watermark of its channels that have not ended. Combiner.recompute sets it.
+	highest int64
 }
 
 // distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to
