@@ -12,18 +12,21 @@ ARG TAGS=
 # Without cgo the binary is static. The tag embeds the time zones.
 ENV CGO_ENABLED=0 GOFLAGS="-trimpath -tags=timetzdata,$TAGS"
 
-# This stage lists the packages that the job imports from other modules and from the standard library.
+# This stage lists the packages that the job imports from other modules and from the standard library. It adds the
+# job's CPU profile, if there is one, because Go compiles all these packages again for each profile.
 FROM base AS list
 COPY . .
 ARG PACKAGE=.
-RUN go list -deps -f '{{if not (and .Module .Module.Main)}}{{.ImportPath}}{{end}}' "$PACKAGE" > /src/.dependencies
+RUN mkdir /src/.dependencies
+RUN go list -deps -f '{{if not (and .Module .Module.Main)}}{{.ImportPath}}{{end}}' "$PACKAGE" > /src/.dependencies/list
+RUN profile=$(go list -f '{{.Dir}}' "$PACKAGE")/default.pgo; [ ! -f "$profile" ] || cp "$profile" /src/.dependencies
 
 FROM base AS build
-# The next layers keep the compiled dependencies until go.mod, vendor or the list changes.
+# The next layers keep the compiled dependencies until go.mod, vendor, the list or the profile changes.
 COPY go.mod go.sum ./
 COPY vendor vendor
-COPY --from=list /src/.dependencies ./
-RUN xargs go build < .dependencies
+COPY --from=list /src/.dependencies .dependencies
+RUN profile=.dependencies/default.pgo; [ -f $profile ] || profile=off; xargs go build -pgo=$profile < .dependencies/list
 COPY . .
 ARG PACKAGE=.
 RUN go build -ldflags=-w -o /out/job "$PACKAGE"

@@ -5,6 +5,8 @@
 #   - the binary is static;
 #   - the second build can reuse the layer that compiles the dependencies, and compiles only the job.
 #
+# The second rule must also hold for a program with a CPU profile. That program is small, to save a further long build.
+#
 # As in a container engine, a layer is reused if the instructions up to it and their inputs are unchanged. The first
 # build has an empty build cache, so it takes several minutes.
 #
@@ -43,7 +45,7 @@ run_stage() ( # STAGE
   local stage=$work/$1 key='' verb rest words layer
   rm -rf "$stage"
   mkdir -p "$stage"/{src,out,cache}
-  export GOCACHE=$stage/cache GOPROXY=off PACKAGE=./cmd/visits
+  export GOCACHE=$stage/cache GOPROXY=off
   while read -r verb rest; do
     cd "$stage/src"
     key+="$verb $rest"
@@ -92,14 +94,47 @@ build() {
   run_stage build
 }
 
+build_twice() { # PROGRAM
+  local -x PACKAGE=./cmd/$1
+  build
+  echo "Dockerfile: the first build of $1 compiles $(wc -l < "$work/compiled") packages"
+  printf '\nfunc changed() {}\n' >> "$context/cmd/$1/main.go"
+  build
+  [ "$(cat "$work/compiled")" = "example.com/visits/cmd/$1" ] ||
+    fail "after a change of $1, the build compiles: $(head -n 20 "$work/compiled")"
+  echo "Dockerfile: after a change of $1, the build compiles only that program"
+}
+
+# create_profiled adds a program, and runs it to record its profile.
+create_profiled() (
+  mkdir "$context/cmd/profiled"
+  cd "$context/cmd/profiled"
+  cat > main.go << 'END'
+package main
+
+import (
+	"os"
+	"runtime/pprof"
+	"time"
+)
+
+func main() {
+	if err := pprof.StartCPUProfile(os.Stdout); err != nil {
+		panic(err)
+	}
+	defer pprof.StopCPUProfile()
+	for began := time.Now(); time.Since(began) < time.Second; {
+	}
+}
+END
+  go run -pgo=off . > default.pgo
+)
+
 create_module
-build
-echo "Dockerfile: the first build compiles $(wc -l < "$work/compiled") packages"
-printf '\nfunc changed() {}\n' >> "$context/cmd/visits/main.go"
-build
-[ "$(cat "$work/compiled")" = example.com/visits/cmd/visits ] ||
-  fail "after a change of the job, the build compiles: $(head -n 20 "$work/compiled")"
-echo "Dockerfile: after a change of the job, the build compiles only the job"
+create_profiled
+build_twice profiled
+[[ $(go version -m "$work/build/out/job") == *-pgo=* ]] || fail "the build does not use default.pgo"
+build_twice visits
 cp "$work/build/out/job" "$out/job"
 [[ $(LC_ALL=C ldd "$out/job" 2>&1 || true) == *"not a dynamic executable"* ]] || fail "the Dockerfile's binary is not static"
 echo "Dockerfile: the binary is static"
