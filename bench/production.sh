@@ -8,6 +8,9 @@
 # Flink has object reuse and a fixed, pre-touched heap. The operators on timely dataflow are Rust with plain hash maps
 # and no checkpoints. The rates of the Kafka jobs cover the whole run, including the last commit, and the other rates
 # exclude its first third.
+#
+# The limit is the ratio that an engine without any cost would have: the rate of Weir's generator of orders alone, which
+# runs after each pair, against the baseline's rate.
 
 # baseline, records, keys
 production_workload() { # JOB
@@ -52,6 +55,12 @@ run_weir() { # JOB RECORDS KEYS
   echo "rss=$(($(json peak_rss_bytes <<< "$result") >> 20)) rate=$(json records_per_second <<< "$result")"
 }
 
+# generator_rate prints the rate of a job's generator alone, or 0 if the job does not read orders.
+generator_rate() { # JOB KEYS
+  [[ $1 != @(tumbling*|profile|bigmap|kafka-*) ]] || { echo 0; return; }
+  "$bin/orders" -job generator -records 30000000 -keys "$2" -backend heap -incremental | anchor rate
+}
+
 production_row() { # JOB
   local name n k first records baseline weir began middle sums=–
   read -r name n k < <(production_workload "$1")
@@ -64,13 +73,16 @@ production_row() { # JOB
     middle=$SECONDS
     weir=$(run_weir "$1" "$records" "$k")
     [[ $first != *sum=* ]] || sums=$(compare_sums "$1" "$n" "$k" "$baseline" "$first") || { echo "$1: $sums" >&2; return 1; }
-    echo "$(anchor rate <<< "$baseline") $(anchor rate <<< "$weir") $(anchor rss <<< "$weir") $((middle - began)) $((SECONDS - middle))"
+    echo "$(anchor rate <<< "$baseline") $(anchor rate <<< "$weir") $(anchor rss <<< "$weir") $((middle - began)) $((SECONDS - middle))" \
+      "$(generator_rate "$1" "$k")"
   done > "$bin/pairs"
   awk '{ print $2 / $1, $0 }' "$bin/pairs" | LC_ALL=C sort -g | awk -v j="$1" -v k="$k" -v b="$name" -v s="$sums" '
     { pair[NR] = $0 }
     END {
       split(pair[int((NR + 1) / 2)], m)
-      printf "| %s | %d | %s | %.2f | %.2f | %.2f× | %.2f to %.2f | %d | %d / %d | %s |\n", j, k, b, m[2]/1e6, m[3]/1e6, m[1], pair[1], pair[NR], m[4], m[5], m[6], s
+      limit = m[7] ? sprintf("%.1f×", m[7] / m[2]) : "–"
+      printf "| %s | %d | %s | %.2f | %.2f | %.2f× | %.2f to %.2f | %s | %d | %d / %d | %s |\n",
+        j, k, b, m[2]/1e6, m[3]/1e6, m[1], pair[1], pair[NR], limit, m[4], m[5], m[6], s
     }'
 }
 
@@ -78,6 +90,7 @@ compare_production() { # [JOB ...]
   local job
   [ $# -gt 0 ] || set -- totals reduce join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-read kafka-window
   build orders
-  printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | Weir peak resident MB | seconds | sum |\n|---|---|---|---|---|---|---|---|---|---|\n'
+  printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | limit | Weir peak resident MB | seconds | sum |\n'
+  printf '|---|---|---|---|---|---|---|---|---|---|---|\n'
   for job; do production_row "$job"; done
 }

@@ -7,6 +7,9 @@
 // if the sums differ. That run also warms up Flink, which is timed from its first event to its last result. Weir is
 // timed from the start of the job to its end.
 //
+// A comparison also times Weir's generator alone, after each query. That rate against Flink's is the limit of the
+// query's ratio.
+//
 // The queries have the same steps on both engines, except for q15, where each has the faster of two plans.
 package main
 
@@ -85,15 +88,16 @@ func (f flags) validate(args []string) error {
 	return nil
 }
 
-// result is the outcome of a query. Rates are in events per second. Flink, Equal and Rows are set
+// result is the outcome of a query. Rates are in events per second. Flink, Generator, Equal and Rows are set
 // only in a comparison.
 type result struct {
-	Weir    float64 `json:"weir"`
-	PeakRSS int64   `json:"peak_rss_bytes"`
-	Flink   float64 `json:"flink,omitempty"`
-	Equal   *bool   `json:"equal,omitempty"`
-	Events  int64   `json:"events"`
-	Rows    int64   `json:"rows,omitempty"`
+	Weir      float64 `json:"weir"`
+	PeakRSS   int64   `json:"peak_rss_bytes"`
+	Flink     float64 `json:"flink,omitempty"`
+	Generator float64 `json:"generator,omitempty"`
+	Equal     *bool   `json:"equal,omitempty"`
+	Events    int64   `json:"events"`
+	Rows      int64   `json:"rows,omitempty"`
 }
 
 type report struct {
@@ -150,6 +154,10 @@ func measure(ctx context.Context, f flags, q query, out io.Writer) (result, erro
 		fmt.Fprintf(out, "%-4s Weir %6.2f M events/s, peak %d MB\n", q.name, rate/1e6, peak>>20)
 		return result{Weir: rate, PeakRSS: peak, Events: w.events}, nil
 	}
+	generatorRate, err := workload{generatorAlone(), w.events, w.parallelism}.rate(ctx, "")
+	if err != nil {
+		return result{}, err
+	}
 	flinkRate, want, err := w.onFlink(ctx)
 	if err != nil {
 		return result{}, err
@@ -162,6 +170,10 @@ func measure(ctx context.Context, f flags, q query, out io.Writer) (result, erro
 	if !equal {
 		verdict = fmt.Sprintf("DIFFERENT RESULTS: Weir has %v, Flink has %v", got, want)
 	}
-	fmt.Fprintf(out, "%-4s Weir %6.2f, Flink %6.2f M events/s, ratio %5.2f, peak %d MB, %s\n", q.name, rate/1e6, flinkRate/1e6, rate/flinkRate, peak>>20, verdict)
-	return result{Weir: rate, PeakRSS: peak, Flink: flinkRate, Equal: &equal, Events: w.events, Rows: got.rows}, nil
+	fmt.Fprintf(out, "%-4s Weir %6.2f, Flink %6.2f M events/s, ratio %5.2f, limit %5.1f, peak %d MB, %s\n",
+		q.name, rate/1e6, flinkRate/1e6, rate/flinkRate, generatorRate/flinkRate, peak>>20, verdict)
+	return result{
+		Weir: rate, PeakRSS: peak, Flink: flinkRate, Generator: generatorRate,
+		Equal: &equal, Events: w.events, Rows: got.rows,
+	}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/nexmark"
 	"github.com/weirstream/weir/stream"
 )
@@ -22,6 +23,12 @@ type query struct {
 }
 
 func (q query) String() string { return q.name }
+
+// generatorAlone discards the events. No engine can run a query faster.
+func generatorAlone() query {
+	discard := func(in events, _ *collector) { stream.To(in, "results", connector.Discard[nexmark.Event]()) }
+	return query{name: "generator", build: discard}
+}
 
 func queries() []query {
 	const small, large = 10_000_000, 40_000_000

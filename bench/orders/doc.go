@@ -19,6 +19,7 @@
 //     and thus its peak memory, depends on how far the two sources drift apart.
 //   - ahead: The join, with payments that are ahead of the orders by the event time of -lead.
 //   - catch-up: The same, but the lead ends early in the run. Its rate is that after the state has shrunk.
+//   - generator: Discards the orders. No engine can run another job faster than this one.
 //
 // The comparisons fail unless both engines finish with the same sum of all results. Only the sums of pattern may
 // differ, by about the square root of the number of ties: both engines match a customer's records with equal timestamps

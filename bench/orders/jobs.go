@@ -13,9 +13,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java, which lacks the last three.
+// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java, which lacks the last four.
 var jobs = []string{
 	"index", "buffer", "sessions", "join", "totals", "reduce", "pattern", "ahead", "catch-up", "totals-context",
+	"generator",
 }
 
 // paymentsLead reports whether the payments of a job are ahead of its orders in event time.
@@ -104,6 +105,10 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	case "totals":
 		return stream.Aggregate(stream.KeyBy(s, customer), "op", window.Tumbling(time.Minute),
 			agg.Sum(func(o order) int64 { return o.Amount }), func(_ string, _ window.Span, sum int64) int64 { return sum })
+	case "generator":
+		// The filter passes no record, because the sum of all results would be a cost that the other jobs do not have.
+		none := stream.Filter(s, func(o order) bool { return o.Amount < 0 })
+		return stream.Map(none, func(o order) int64 { return o.Amount })
 	case "totals-context":
 		return totalsWithContext(stream.KeyBy(s, customer))
 	case "reduce": // The accumulator is a whole order: the latest, with the sum of all amounts.
