@@ -18,8 +18,8 @@ import (
 //     state that comes and goes with each watermark causes no resizing. Small structures never shrink.
 //  3. A wheel then shrinks at once. The tables wait for canShrinkTables, and shrink a few at a time. The arena waits
 //     until no snapshot is pending, and never moves a value (see memory.Arena.Tidy).
-//  4. The freed memory goes to the pool, where other stores can use it. memory.Pool.Trim passes it on to the system
-//     if the pool has much free memory.
+//  4. The freed memory goes to the pool, where other stores can use it. memory.Pool.TrimLater passes it on to the
+//     system if much of it stays free.
 
 const (
 	// Tables of up to keptTables bytes do not shrink. With 128 key groups, the smallest tables take a quarter of that.
@@ -99,7 +99,7 @@ func (c *core) shrink(handled, positions int) {
 	}
 	if freed {
 		c.reportUsage(0, 0)
-		c.pool.Trim()
+		c.pool.TrimLater()
 	}
 }
 

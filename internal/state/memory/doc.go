@@ -23,8 +23,8 @@
 // # When memory returns to the system
 //
 // Freed memory is kept for reuse, because the first touch of a page is the largest cost. It goes from
-// an arena to the pool, and from there to the system, and each step has its own conditions. This package
-// runs nothing in the background: each step happens within a call by an owner of memory.
+// an arena to the pool, and from there to the system, and each step has its own conditions. Each step
+// happens within a call by an owner of memory, except for the timer of Pool.TrimLater.
 //
 // Arena.Free usually only makes a block reusable in its arena, once no pending snapshot reads it.
 // Blocks never move, so a single live block keeps its whole run, which has up to 64 KiB unless the
@@ -48,8 +48,9 @@
 // Pool.Free returns nothing to the system. The pool does that only in these cases:
 //
 //   - Pool.Trim finds more than 16 MiB free, and more than an eighth of the pool. It returns all that
-//     it can. Tidy calls it for the runs of a past peak, and a store calls it after it has shrunk its
-//     tables or timers, or has answered a recall.
+//     it can. A store calls it after it has answered a recall.
+//   - That much stays free for 30 s after Pool.TrimLater (trim.go). Tidy calls it for the runs of a past
+//     peak, and a store calls it after it has shrunk its tables or timers.
 //   - No free run is large enough for an allocation, although more than 16 MiB and more than 1/32 of
 //     the pool are free. The pool then returns free runs until they make up for what it takes
 //     (Pool.carve).

@@ -63,7 +63,7 @@ func (a *Arena) Tidy(limit int) {
 	}
 	if e.untrimmed {
 		e.untrimmed = false
-		a.pool.Trim()
+		a.pool.TrimLater()
 	}
 }
 
@@ -123,13 +123,3 @@ func (a *Arena) reviveRun() {
 
 // Compact returns all runs without a block to the pool. It takes time in proportion to the size of the arena.
 func (a *Arena) Compact() { a.compact() }
-
-// Trim returns the free memory to the system if there is much of it. Call it after freeing memory that is
-// needed outside the pool, or not needed soon.
-func (p *Pool) Trim() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if free := p.carved - p.inUse; canReturn && free > max(p.carved/trimShare, minReturned) {
-		p.returnFree(int(free))
-	}
-}

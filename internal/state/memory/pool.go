@@ -29,8 +29,6 @@ const (
 	// The pool returns free memory before it grows, if more than 1/freeShare of its memory is free. Tables that grow
 	// by a fifth leave gaps that no later table fits into, so the share is small (TestGrowingRunsLeaveFewGaps).
 	freeShare = 32
-	// Trim returns the free memory if that is more than 1/trimShare of the pool.
-	trimShare = 8
 )
 
 // Pool allocates runs of state memory. It is safe for concurrent use; it is
@@ -45,6 +43,7 @@ type Pool struct {
 	inUse    int64
 	closed   bool
 	accounts []*Account
+	trim     delayedTrim
 }
 
 // region is one large mapping. Memory from bump on is fresh; memory before it is in use, in free, or in
@@ -94,7 +93,7 @@ func (p *Pool) alloc(n int) (b []byte, fresh bool, err error) {
 			return nil, false, err
 		}
 	}
-	p.inUse += int64(size)
+	p.use(int64(size))
 	return unsafe.Slice((*byte)(unsafe.Add(r.base, off)), size)[:n], fresh, nil
 }
 
@@ -107,7 +106,7 @@ func (p *Pool) takeRemainder(n int) []byte {
 		if i := slices.IndexFunc(r.free, func(f run) bool { return f.n >= n && f.n < chunkBytes }); i >= 0 {
 			f := r.free[i]
 			r.free = slices.Delete(r.free, i, i+1)
-			p.inUse += int64(f.n)
+			p.use(int64(f.n))
 			return unsafe.Slice((*byte)(unsafe.Add(r.base, f.off)), f.n)
 		}
 	}
@@ -130,8 +129,14 @@ func (p *Pool) Charge(n int64) error {
 		return p.exceeded(int(n))
 	}
 	p.carved += n
-	p.inUse += n
+	p.use(n)
 	return nil
+}
+
+// use counts n more bytes as in use.
+func (p *Pool) use(n int64) {
+	p.inUse += n
+	p.trim.needed = max(p.trim.needed, p.inUse)
 }
 
 // bestFit takes size bytes from the run that fits best, in one list of each region.
@@ -186,8 +191,8 @@ func (p *Pool) carve(size int) (r *region, off int, fresh bool, err error) {
 	return r, off, fresh, nil
 }
 
-// returnFree returns free runs to the system until they add up to size bytes. It leaves the runs that are smaller
-// than a chunk to takeRemainder.
+// returnFree returns free runs to the system until they add up to at least size bytes. It leaves the runs that are
+// smaller than a chunk to takeRemainder.
 func (p *Pool) returnFree(size int) {
 	for _, r := range p.regions {
 		r.free = slices.DeleteFunc(r.free, func(f run) bool {
@@ -284,6 +289,9 @@ func (p *Pool) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
+	if p.trim.timer != nil {
+		p.trim.timer.Stop()
+	}
 	var errs []error
 	for _, r := range p.regions {
 		errs = append(errs, r.mem.unmap())
