@@ -7,13 +7,13 @@ import (
 )
 
 // This file decides which key groups a checkpoint writes in full. The base of a key group is its newest full state in
-// the chain, and the files before the oldest base are dropped. When the chain is too large for its bases, or has too
+// the chain, and the files before the oldest base are dropped. When the chain is too large for the state, or has too
 // many files, each checkpoint replaces the oldest bases. So no checkpoint takes much longer than the one before it.
 //
-// The rules use only what a restore finds in the files, so they hold however short the runs of a job are.
+// The bounds need only what a restore finds in the files, so they hold however short the runs of a job are.
 
 const (
-	// Bases are replaced while the rest of the chain exceeds 1/chainShare of their size, or while it has chainFiles.
+	// Bases are replaced while the chain exceeds link.fullBytes by 1/chainShare, or while it has chainFiles.
 	// They are also replaced once the state has fallen to 1/chainShare, because removing a key adds little to a delta.
 	chainShare = 2
 	chainFiles = 64
@@ -21,7 +21,7 @@ const (
 	chainParts = 8
 	// chainSmallBytes is the chain size up to which one checkpoint replaces all bases.
 	chainSmallBytes = 1 << 20
-	// The same happens above chainLimit times the size of the bases. Even changes never get there: if an eighth of the
+	// The same happens above chainLimit times link.fullBytes. Even changes never get there: if an eighth of the
 	// state changes for each checkpoint, the chain peaks at 3.3 times that size.
 	chainLimit = 4
 )
@@ -33,6 +33,8 @@ type groupBase struct {
 	bytes int64
 	// state is ChainPart.Bytes at the snapshot that wrote the base. For a restored base it is the size of all bases.
 	state int64
+	// isRestored is true for a base that an earlier run has written.
+	isRestored bool
 }
 
 // NoteBase implements snapshot.Loader.
@@ -43,7 +45,7 @@ func (c *core) NoteBase(group, file int, bytes int64) {
 	if c.chain.restored == nil {
 		c.chain.restored = make([]groupBase, c.groups.Len())
 	}
-	c.chain.restored[group-c.groups.First] = groupBase{file: file, bytes: bytes}
+	c.chain.restored[group-c.groups.First] = groupBase{file: file, bytes: bytes, isRestored: true}
 }
 
 // bytes returns the size of all files.
@@ -62,11 +64,28 @@ func (l *link) baseBytes() (n int64) {
 	return n
 }
 
+// fullBytes estimates the size of a file with all state, given ChainPart.Bytes. That is the size of the bases, unless
+// the state has grown since they were written. The deltas then hold new keys, which new bases would only write again.
+func (l *link) fullBytes(state int64) int64 {
+	var grown float64
+	for _, b := range l.bases {
+		growth := 1.0
+		// A restored base does not tell how much memory its state took.
+		if !b.isRestored && b.state > 0 {
+			growth = max(float64(state)/float64(b.state), 1)
+		}
+		grown += growth * float64(b.bytes)
+	}
+	// The bases of a tiny state are mostly framing, which does not grow. State takes more room in memory than in a
+	// file, which bounds that error.
+	return max(min(int64(grown), state), l.baseBytes())
+}
+
 // isDue reports whether the next file must replace bases. A single file never is, although the footer of a tiny one
 // exceeds its state.
 func (l *link) isDue(state int64) bool {
-	base := l.baseBytes()
-	isTooLarge := len(l.files) > 1 && l.bytes() > base+base/chainShare
+	full := l.fullBytes(state)
+	isTooLarge := len(l.files) > 1 && l.bytes() > full+full/chainShare
 	hasTooManyFiles := len(l.files) >= chainFiles
 	return isTooLarge || hasTooManyFiles || l.holdsPeak(state)
 }
@@ -79,11 +98,11 @@ func (l *link) holdsPeak(state int64) bool {
 
 // isOvergrown reports whether the chain is beyond the bounds that replacing it in parts keeps.
 func (l *link) isOvergrown(p ChainPart) bool {
-	state := l.baseBytes()
+	full := l.fullBytes(p.Bytes())
 	if l.number == firstSnapshot { // Most of the bases may have expired while the job was not running.
-		state = min(state, p.Bytes())
+		full = min(full, p.Bytes())
 	}
-	isTooLarge := l.bytes() > max(chainLimit*state, chainSmallBytes)
+	isTooLarge := l.bytes() > max(chainLimit*full, chainSmallBytes)
 	// Replacing all bases takes up to chainParts checkpoints, and each of them adds a file.
 	hasTooManyFiles := len(l.files) > chainFiles+chainParts
 	return isTooLarge || hasTooManyFiles
@@ -110,7 +129,7 @@ func (l *link) basesToReplace(state int64) int {
 		}
 	}
 	meanChanges := float64(changes) / float64(max(changedGroups, 1))
-	meanBase := float64(max(l.baseBytes(), 1)) / float64(all)
+	meanBase := float64(max(l.fullBytes(state), 1)) / float64(all)
 	share := min(max(meanChanges/meanBase, 1.0/chainParts), 1)
 	return int(math.Ceil(share * float64(all)))
 }
@@ -138,7 +157,7 @@ func (l *link) replaceBases(whole []bool, sizes []int64, state int64) {
 	l.bases = slices.Clone(l.bases)
 	for g := range l.bases {
 		if whole[g] {
-			l.bases[g] = groupBase{last, sizes[g], state}
+			l.bases[g] = groupBase{file: last, bytes: sizes[g], state: state}
 		}
 		first = min(first, l.bases[g].file)
 	}

@@ -141,3 +141,30 @@ func TestChainShrinksWithTheState(t *testing.T) {
 	}
 	r.holds(s)
 }
+
+// Each checkpoint adds as many keys as the first one has, so the chain holds nothing that new bases would remove.
+func TestGrowingStateIsNotWrittenAgain(t *testing.T) {
+	r, rng := newChainRig(t), rand.New(rand.NewPCG(6, 7))
+	const steps = 4
+	var s stored
+	var written int64
+	for step := range steps {
+		r.setRange(rng, step*largeKeys/steps, largeKeys/steps)
+		s = r.checkpoint(true)
+		written += s.bytes
+	}
+	if written > s.size() {
+		t.Errorf("the checkpoints have written %d bytes for a chain of %d", written, s.size())
+	}
+	r.holds(s)
+	// Changes without growth still lead to new bases.
+	grown := s.size()
+	for range 6 {
+		r.setRange(rng, 0, largeKeys)
+		s = r.checkpoint(true)
+	}
+	if s.size() > chainLimit*grown {
+		t.Errorf("without further growth, the chain has gone from %d to %d bytes", grown, s.size())
+	}
+	r.holds(s)
+}
