@@ -122,16 +122,42 @@ func (a *Arena) sweepOnCredit() {
 // sweep merges the adjacent free blocks of the next n runs.
 func (a *Arena) sweep(n int) {
 	a.retireRest()
-	for ; n > 0; n-- {
-		a.mergeRun(a.nextRun())
+	a.visitRuns(n, a.mergeRun)
+}
+
+// visitRuns advances the hand by n runs, and calls visit with each. There must be no unused rest.
+func (a *Arena) visitRuns(n int, visit func(run int)) {
+	var room [sweepRuns]int
+	s := &a.sweeper
+	for n > 0 {
+		runs := room[:min(n, sweepRuns)]
+		for i := range runs {
+			s.hand = (s.hand + 1) % len(a.runs)
+			runs[i] = s.hand
+		}
+		a.prefetchHeaders(runs)
+		for _, run := range runs {
+			visit(run)
+		}
+		n -= len(runs)
 	}
 }
 
-// nextRun advances the hand.
-func (a *Arena) nextRun() int {
-	s := &a.sweeper
-	s.hand = (s.hand + 1) % len(a.runs)
-	return s.hand
+// prefetchHeaders brings the headers of up to sweepRuns runs into the CPU cache. Each header tells where the next one
+// is, so a walk through one run waits for one cache miss after the other. This walks the runs in turns, so that their
+// misses overlap (BenchmarkSweep).
+func (a *Arena) prefetchHeaders(runs []int) {
+	var offsets [sweepRuns]uint32
+	for more := true; more; {
+		more = false
+		for i, run := range runs {
+			hasMore := int(offsets[i])*unit < len(a.runs[run])
+			if hasMore && !a.ebb.isRetired(run) {
+				offsets[i] += a.header(Handle(run<<chunkShift) + Handle(offsets[i])).units
+				more = true
+			}
+		}
+	}
 }
 
 // mergeRun merges the adjacent free blocks of a run, and returns an empty run to the pool. It leaves a retired run

@@ -145,3 +145,24 @@ func TestRetiredRunsAreReusedBeforeTheArenaGrows(t *testing.T) {
 		t.Errorf("the second peak takes %d bytes, and the first %d", n, peak)
 	}
 }
+
+// BenchmarkSweep merges an arena that is far larger than the CPU cache, after a quarter of its blocks were freed.
+func BenchmarkSweep(b *testing.B) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	p := NewPool(0)
+	defer p.Close()
+	blocks := make([]Handle, 1<<20)
+	for range b.N {
+		b.StopTimer()
+		a := NewArena(p)
+		for i := range blocks {
+			blocks[i] = a.Alloc(100 + rng.IntN(600))
+		}
+		for _, i := range rng.Perm(len(blocks))[:len(blocks)/4] {
+			a.Free(blocks[i])
+		}
+		b.StartTimer()
+		a.sweep(len(a.runs))
+		a.Close()
+	}
+}

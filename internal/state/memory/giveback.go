@@ -75,23 +75,26 @@ func (a *Arena) retireSparse(n int) {
 	e.held = append(e.held, make([]uint32, len(a.runs)-len(e.held))...)
 	a.releaseLarge()
 	a.retireRest()
-	for ; n > 0; n-- {
-		i := a.nextRun()
-		if e.isRetired(i) {
-			continue
-		}
-		used := a.unlinkRun(i)
-		isHalfFull := 2*int(used)*unit >= len(a.runs[i])
-		if used == 0 || isHalfFull {
-			a.linkRun(i) // It releases an empty run.
-			continue
-		}
-		e.held[i] = used
-		e.retired++
-	}
+	a.visitRuns(n, a.retireIfSparse)
 	if e.owed == 0 && len(a.deferred) == 0 {
 		a.deferred = nil // Its capacity is that of the peak.
 	}
+}
+
+// retireIfSparse retires a run that is less than half full, and releases an empty one.
+func (a *Arena) retireIfSparse(i int) {
+	e := &a.ebb
+	if e.isRetired(i) {
+		return
+	}
+	used := a.unlinkRun(i)
+	isHalfFull := 2*int(used)*unit >= len(a.runs[i])
+	if used == 0 || isHalfFull {
+		a.linkRun(i) // It releases an empty run.
+		return
+	}
+	e.held[i] = used
+	e.retired++
 }
 
 func (e *ebb) isRetired(run int) bool { return run < len(e.held) && e.held[run] > 0 }
