@@ -32,8 +32,9 @@ const (
 	maxMemTable   = 64 << 20
 	// minTrim is the least growth of the process after which free memory is returned to the system.
 	minTrim = 8 << 20
-	// openFiles bounds the files that are open for reading, over all tiers.
-	openFiles = 1024
+	// The tables that are open for reading, over all tiers, take 1/openTablesShare of the process's descriptors, within
+	// these bounds. A read of another table must open it first, and 40 GB can be 2,500 tables (see setTableSizes).
+	openTablesShare, minOpenTables, maxOpenTables = 4, 1024, 8192
 	// One stream runs at a time for each streamMemory bytes of the memory.
 	streamMemory = 64 << 20
 )
@@ -140,7 +141,8 @@ func Open(o Options) (*Disk, error) {
 		}
 		release()
 	})
-	d.files = pebble.NewFileCache(1, openFiles)
+	openTables := min(max(descriptorLimit()/openTablesShare, minOpenTables), maxOpenTables)
+	d.files = pebble.NewFileCache(1, openTables)
 	d.budget = memory.NewBudget(o.Memory-pebbles, o.Stores)
 	d.closed = make(chan struct{})
 	step := pebbles

@@ -89,7 +89,7 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 		o.LBaseMaxBytes = parkedBaseLevel
 		o.L0StopWritesThreshold = math.MaxInt32
 	}
-	o.TargetFileSizes[0] = 16 << 20
+	setTableSizes(o)
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].BlockSizeThreshold = 1 // A large row starts a block, so that reads of its neighbors skip it.
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
@@ -99,6 +99,22 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	o.EnsureDefaults()
 	return o
+}
+
+// The tables of level 0 have level0Table bytes, and those of the other levels at least minTable.
+const level0Table, minTable = 16 << 20, 2 << 20
+
+// setTableSizes sets the size of the tables of each level. A compaction takes at least one table, and rewrites all that
+// it overlaps in the next level. If a level were one table, the checkpoint after its compaction would upload the whole
+// next level. So the sizes begin with half of the base level, and only double where the levels grow up to tenfold.
+func setTableSizes(o *pebble.Options) {
+	o.TargetFileSizes[0] = level0Table
+	size := max(o.LBaseMaxBytes/2, minTable)
+	// Index 1 stands for the base level, whichever level that is.
+	for i := 1; i < len(o.TargetFileSizes); i++ {
+		o.TargetFileSizes[i] = size
+		size *= 2
+	}
 }
 
 // manifestBytes is the size from which Pebble may replace the manifest with one that lists only the current tables. Every
