@@ -40,7 +40,8 @@ func (c *Cache) bufferBytes() int {
 	return int(min(max(c.share.Nominal()/bufferShare, minBuffer), maxBuffer))
 }
 
-// commitBytes returns the size at which writes are committed to the tier. It is a small part of a memtable.
+// commitBytes returns the size at which writes are committed to the tier. It is a small part of a memtable. The table
+// of spilled collections may collect more.
 func (c *Cache) commitBytes() int { return min(c.bufferBytes()/16, 256<<10) }
 
 // evictedLimit returns the size above which a collection spills when memory is short.
@@ -172,7 +173,7 @@ func (c spillHost) Wrote() {
 	c.store.stopDeltas()
 	c.written = true
 	n := c.spill.Table.Uncommitted()
-	if n < c.commitBytes() {
+	if n < c.commitBytes() || c.spill.Table.IsCollecting() {
 		return
 	}
 	// A commit would wait for a flush in progress, so it is put off until the buffer is full.

@@ -30,7 +30,7 @@ func (t *Tier) Successor() heap.Tier { return t.disk.LazyTier(t.name) }
 
 func (d *Disk) newTier(name, dir string) *Tier {
 	t := &Tier{disk: d, name: name, dir: dir, health: newHealth()}
-	t.elements = elements{tier: t}
+	t.elements = elements{tier: t, unsorted: newUnsorted(d.budget)}
 	d.open.Add(1)
 	return t
 }

@@ -125,8 +125,7 @@ type writeBatch struct {
 }
 
 func (c writeBatch) Put(key, row []byte) error {
-	c.tier.checkSize(row)
-	c.tier.filter.add(key)
+	c.tier.notePut(key, row)
 	return c.b.Set(c.tier.space.key(&c.tier.key, key), row, nil)
 }
 
@@ -144,6 +143,12 @@ func (c writeBatch) Commit() error {
 	}
 	c.tier.dirty.Store(true)
 	return errors.Join(c.b.Commit(pebble.NoSync), c.b.Close())
+}
+
+// notePut must be called for each row that is put into a batch.
+func (t *Tier) notePut(key, row []byte) {
+	t.checkSize(row)
+	t.filter.add(key)
 }
 
 // checkSize warns once about a row that threatens the memory budget, because Pebble holds many copies of it.
@@ -229,6 +234,7 @@ func (m tierSnapshot) Close() error {
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
 	t.replaceFilter(0)
+	t.elements.unsorted.release()
 	err := t.elements.Idle()
 	switch {
 	case t.parked != nil:

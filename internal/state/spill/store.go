@@ -28,6 +28,8 @@ type Table interface {
 	DeleteRange(from, to []byte) error
 	// Uncommitted returns the size in bytes of the writes since the last Commit.
 	Uncommitted() int
+	// IsCollecting reports whether the table has room for more writes, and commits them faster together.
+	IsCollecting() bool
 	Commit() error
 	// Idle releases the files and the memory that reads hold on to.
 	Idle() error
