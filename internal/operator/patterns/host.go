@@ -2,19 +2,31 @@ package patterns
 
 import (
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 )
 
 // The methods of this file and those of matchState implement matcher.Host.
 
-func (o *matchOp) Records() any { return o.captured }
+func (o *matchOp) Records() any { return o.typed }
 
 func (o *matchOp) KeepRecord(id matcher.RecordID, uses int32) {
-	o.check(o.captured.keep(id))
-	if o.rejected { // A side output has received the record.
-		o.check(o.captured.Flush())
+	if o.keepsEncoding && o.encoded != nil {
+		o.check(o.captured.StoreEncoded(id, o.encoded))
+	} else {
+		o.check(o.captured.Store(id, o.current))
 	}
-	o.check(o.uses.Put(id, uses))
+	o.setUses(id, uses)
+}
+
+// readCaptured implements recordContext.readRecord.
+func (o *matchOp) readCaptured(id matcher.RecordID, v erased.Ref) {
+	// The caller may change a mutable record, so it needs a decoded copy even of the current one.
+	if o.isAccepting && id == o.accepting && o.waiting.Immutable {
+		o.spec.stored.Set(v, o.current)
+		return
+	}
+	o.require(o.captured.Lookup(id, v))
 }
 
 func (o *matchOp) ReleaseRecord(id matcher.RecordID) {
@@ -24,18 +36,18 @@ func (o *matchOp) ReleaseRecord(id matcher.RecordID) {
 }
 
 func (o *matchOp) Clear() {
-	o.check(o.captured.Clear())
-	o.check(o.uses.Clear())
-	o.check(o.captures.Clear())
+	o.captured.Clear()
+	o.uses.Clear()
+	o.captures.Clear()
 	o.check(o.runs.Clear())
 }
 
 func (o *matchOp) Is(step int) bool {
-	return o.holds(func() bool { return o.captured.is(o.steps[step].Is) })
+	return o.holds(func() bool { return o.typed.is(o.steps[step].Is) })
 }
 
 func (o *matchOp) Until(condition any) bool {
-	return o.holds(func() bool { return o.captured.is(condition) })
+	return o.holds(func() bool { return o.typed.is(condition) })
 }
 
 func (o *matchOp) Where(step int, earlier matcher.Chain) bool {
@@ -52,7 +64,7 @@ func (o *matchOp) UntilWhere(condition any, earlier matcher.Chain) bool {
 }
 
 func (o *matchOp) test(condition any, earlier matcher.Chain) bool {
-	return o.err == nil && o.holds(func() bool { return o.captured.where(condition, earlier) })
+	return o.err == nil && o.holds(func() bool { return o.typed.where(condition, earlier) })
 }
 
 // holds evaluates a condition for the current record, and diverts the record if the condition fails.
@@ -70,14 +82,14 @@ func (o *matchOp) holds(condition func() bool) (result bool) {
 	return result
 }
 
-func (o *matchOp) Matched(c matcher.Chain)  { o.captured.matched(c) }
+func (o *matchOp) Matched(c matcher.Chain)  { o.typed.matched(c) }
 func (o *matchOp) TimedOut(c matcher.Chain) { o.emitSide(o.timedOut, c) }
 
 func (o *matchOp) emitSide(side *stage.Emitter, c matcher.Chain) {
 	if !side.Connected() {
 		return
 	}
-	if m := o.captured.read(c); !m.IsNil() {
+	if m := o.typed.read(c); !m.IsNil() {
 		side.Emit(m, o.resultTime)
 	}
 }

@@ -25,15 +25,20 @@ type matchOp struct {
 	recordContext
 	matchState
 	ordering
-	spec     *spec
-	matcher  *matcher.Matcher
-	captured records
-	late     operator.Late
+	spec    *spec
+	matcher *matcher.Matcher
+	typed   records
+	late    operator.Late
 	// expired counts the partial matches that time out.
 	expired *stage.Tally
 	// timedOut and shed are nil without their options.
 	timedOut, shed *stage.Emitter
 
+	// While isAccepting is true, the matcher works on the current record, whose id is accepting. encoded is the
+	// encoding in which it has waited, or nil. If keepsEncoding is true, a captured record is a copy of that encoding.
+	accepting                  matcher.RecordID
+	encoded                    []byte
+	isAccepting, keepsEncoding bool
 	// rejected is true once a condition has failed on the current record. All further conditions are then false.
 	rejected bool
 	// sent is the last watermark before the final one that the operator has passed on.
@@ -51,7 +56,11 @@ func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.declare(r, o.spec)
 	o.waiting = timeline.Declare(&o.Cursor, timeline.Config{Name: waitingState, Waits: true}, o.spec.stored.In(r))
 	o.failure = &o.firstError
-	o.captured = o.spec.newRecords(&o.recordContext)
+	o.readRecord = o.readCaptured
+	o.typed = o.spec.newRecords(&o.recordContext)
+	o.declareCaptured(r, o.spec)
+	// A restore can give the two states different formats, and a condition may change a mutable record.
+	o.keepsEncoding = o.waiting.Immutable && entry.SameFormat(o.waiting.Field().Format, o.captured.Field().Format)
 	o.declareLarge(r)
 	o.In[0].Receive = o.Loop(o.add)
 	o.OnTimer = o.onTimer
@@ -83,8 +92,9 @@ func (o *matchOp) adoptLimits() error {
 	m := o.matcher
 	o.load(&m.Progress)
 	if m.AdoptLimits() {
-		o.store(&m.Progress, o.matchedUntil())
+		o.storeProgress(&m.Progress, o.matchedUntil())
 	}
+	o.check(o.bundle.Close())
 	if at, ok := m.Deadline(); ok {
 		// A deadline that has passed must not give a late result.
 		o.Schedule(entry.EventTime, max(at, operator.Shift(max(o.Watermark, o.matchedUntil()), 1)))
@@ -162,7 +172,6 @@ func (o *matchOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 		}
 		at = next
 	}
-	o.check(o.captured.Flush())
 	o.store(&m.Progress, at)
 	if o.err != nil {
 		return o.FailKey(o.err)
@@ -197,11 +206,13 @@ func (o *matchOp) setCurrent(v erased.Ref, at int64) {
 	o.Context.Current.Stored = stage.Stored{Value: o.spec.stored.Pointer(v), EventTime: at}
 }
 
-// accept matches the next record of the current key.
-func (o *matchOp) accept(v erased.Ref, id matcher.RecordID) {
+// accept matches the next record of the current key. encoded is its encoding in o.waiting, or nil.
+func (o *matchOp) accept(v erased.Ref, encoded []byte, id matcher.RecordID) {
 	m := o.matcher
 	o.setCurrent(v, id.Time)
+	o.accepting, o.encoded, o.isAccepting = id, encoded, true
 	m.Accept(id)
+	o.encoded, o.isAccepting = nil, false
 	o.Context.Current.Stored = stage.Stored{}
 	if partial, held := m.Len(); partial+held > o.spec.limit && o.err == nil {
 		o.check(o.spec.overLimit(o.Context, m, o.CurrentKey(), id.Time, func(c matcher.Chain) { o.emitSide(o.shed, c) }))

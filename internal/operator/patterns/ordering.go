@@ -311,7 +311,7 @@ func (o *matchOp) matchOne(it item, tied bool) {
 	v, err := o.waiting.GetOutside(uint64(it.at), it.Value())
 	o.check(err)
 	if o.err == nil {
-		o.matchAlone(v, it.Time)
+		o.matchAlone(v, it.Value(), it.Time)
 	}
 }
 
@@ -322,12 +322,11 @@ func (o *matchOp) moveToTimeline(it item) {
 }
 
 // matchAlone matches the only record that the current key has at a time, and moves the key's timer.
-func (o *matchOp) matchAlone(v erased.Ref, at int64) {
+func (o *matchOp) matchAlone(v erased.Ref, encoded []byte, at int64) {
 	m := o.matcher
 	o.load(&m.Progress)
 	o.expire(at)
-	o.accept(v, matcher.RecordID{Time: at})
-	o.check(o.captured.Flush())
+	o.accept(v, encoded, matcher.RecordID{Time: at})
 	o.store(&m.Progress, at)
 	if o.err != nil {
 		return

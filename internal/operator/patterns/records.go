@@ -13,11 +13,6 @@ import (
 
 // records is the part of the operator that depends on the type of its records.
 type records interface {
-	// keep stores the current record. Remove, Clear and Flush are those of the map that holds it.
-	keep(id matcher.RecordID) error
-	Remove(id matcher.RecordID) error
-	Clear() error
-	Flush() error
 	// is and where evaluate a condition of a matcher.Step for the current record.
 	is(condition any) bool
 	where(condition any, earlier matcher.Chain) bool
@@ -39,6 +34,8 @@ type recordContext struct {
 	steps   []matcher.Step
 	// A record that is not in the queue waits for the watermark in waiting. It moves to captured if a step captures it.
 	waiting *timeline.Records
+	// readRecord reads a captured record into the zero value *v, or reports a failure.
+	readRecord func(id matcher.RecordID, v erased.Ref)
 	// current is the record that is being matched.
 	current erased.Ref
 	// resultTime is the earliest time of the current results.
@@ -47,7 +44,6 @@ type recordContext struct {
 
 // typedRecords implements records.
 type typedRecords[T any] struct {
-	deferredMap[matcher.RecordID, T]
 	op *recordContext
 	// emit emits the result of the user's function for match.
 	emit  func(at int64)
@@ -55,17 +51,9 @@ type typedRecords[T any] struct {
 }
 
 // Record reads a captured record. pattern.Captures calls it.
-func (r *typedRecords[T]) Record(id matcher.RecordID) T {
-	if !r.op.waiting.Immutable { // The caller may change the record, so it needs a decoded copy.
-		r.op.failure.check(r.Flush())
-	}
-	v, found, err := r.Get(id)
-	r.op.failure.require(found, err)
+func (r *typedRecords[T]) Record(id matcher.RecordID) (v T) {
+	r.op.readRecord(id, erased.Borrow(erased.RefTo(&v)))
 	return v
-}
-
-func (r *typedRecords[T]) keep(id matcher.RecordID) error {
-	return r.Put(id, *erased.As[T](r.op.current))
 }
 
 func (r *typedRecords[T]) is(condition any) bool {

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/state"
 )
 
 const defaultMaxPartialMatches = 1_000_000
@@ -42,7 +41,6 @@ func Add[K comparable, T, Out any](c *declare.Call, p pattern.Pattern[T], emit f
 		out := stage.OutOf[Out](o.Main)
 		r := &typedRecords[T]{op: o}
 		r.emit = func(at int64) { out.Emit(emit(*erased.As[K](o.LoadKey()), r.match), at) }
-		r.stored = state.MapIn[matcher.RecordID, T](o.Registry, "captured records", s.stored.Options()...)
 		return r
 	}
 	c.Require(emit != nil, "emit")

@@ -3,18 +3,24 @@ package patterns
 import (
 	"math"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"
 )
 
-// matchState holds the states of a Match that do not depend on the type of its records; see
-// docs/internals/format/patterns.md. Its methods concern the current key.
+// matchState holds the states of a Match, except for its waiting records; see docs/internals/format/patterns.md. Its
+// methods concern the current key.
 type matchState struct {
-	partials state.List[matcher.Partial]
-	held     state.List[matcher.Held]
-	captures deferredMap[matcher.CaptureID, matcher.Capture]
-	// uses counts the captures and run entries of each record.
-	uses deferredMap[matcher.RecordID, int32]
+	// bundle keeps the next four states of a small key in one block.
+	bundle   *cell.Bundle
+	partials partialList
+	captures cell.BundledMap[matcher.CaptureID]
+	// uses counts the captures and run entries of each record in captured.
+	uses, captured cell.BundledMap[matcher.RecordID]
+
+	held state.List[matcher.Held]
 	// matched is the time up to which records have been matched. It is set while there are partial
 	// matches, because the operator's watermark does not survive the end of the input.
 	matched state.Value[int64]
@@ -32,14 +38,21 @@ type matchState struct {
 const partialMatchesState = "partial matches"
 
 func (s *matchState) declare(r *state.Registry, spec *spec) {
-	s.partials = state.ListIn[matcher.Partial](r, partialMatchesState)
-	fields := r.Fields()
-	fields[len(fields)-1].SetDetail(spec.pattern, spec.changedFrom)
+	cells := (*cell.Registry)(r)
+	s.bundle = cell.NewBundle(cells)
+	s.partials.declare(r, s.bundle).SetDetail(spec.pattern, spec.changedFrom)
 	s.held = state.ListIn[matcher.Held](r, "held matches")
-	s.captures.stored = state.MapIn[matcher.CaptureID, matcher.Capture](r, "captures")
-	s.uses.stored = state.MapIn[matcher.RecordID, int32](r, "record uses")
+	captureType, useType := anycodec.TypeOf[matcher.Capture](), anycodec.TypeOf[int32]()
+	s.captures = cell.BundledMapIn[matcher.CaptureID](cells, s.bundle, "captures", captureType, cell.Options{})
+	s.uses = cell.BundledMapIn[matcher.RecordID](cells, s.bundle, "record uses", useType, cell.Options{})
 	s.matched = state.ValueIn[int64](r, matchedState)
 	state.EventTimers(r)
+}
+
+// declareCaptured declares the captured records. Snapshots have them after the waiting records.
+func (s *matchState) declareCaptured(r *state.Registry, spec *spec) {
+	cells, options := (*cell.Registry)(r), cell.Collect(spec.stored.Options())
+	s.captured = cell.BundledMapIn[matcher.RecordID](cells, s.bundle, "captured records", spec.stored.Type, options)
 }
 
 // declareLarge declares the states that most keys lack. They come last in the entry of a key, so that
@@ -62,15 +75,16 @@ func (s *matchState) matchedUntil() int64 {
 	return at
 }
 
-// load reads the key's progress into p, whose slices it reuses.
+// load reads the key's progress into p, whose slices it reuses. It opens the bundle, which store closes.
 func (s *matchState) load(p *matcher.Progress) {
 	p.Partials = p.Partials[:0]
 	p.Held = p.Held[:0]
 	p.Groups = p.Groups[:0]
 	p.Passes = 0
+	s.bundle.Open()
 	s.loadedAny = s.matchedUntil() != math.MinInt64
 	if s.loadedAny {
-		s.check(appendList(&p.Partials, &s.partials))
+		s.check(s.partials.appendTo(&p.Partials))
 		s.check(appendList(&p.Held, &s.held))
 		s.check(appendList(&p.Groups, &s.groups))
 		var err error
@@ -93,8 +107,11 @@ func hasMoreThanPartials(p *matcher.Progress) bool {
 
 // store writes the key's progress after the records up to a time. It follows load.
 func (s *matchState) store(p *matcher.Progress, at int64) {
-	s.check(s.captures.Flush())
-	s.check(s.uses.Flush())
+	s.storeProgress(p, at)
+	s.check(s.bundle.Close())
+}
+
+func (s *matchState) storeProgress(p *matcher.Progress, at int64) {
 	switch {
 	case len(p.Partials)+len(p.Groups) > 0:
 		s.check(s.matched.Set(at))
@@ -103,7 +120,7 @@ func (s *matchState) store(p *matcher.Progress, at int64) {
 	default:
 		return
 	}
-	s.check(s.partials.Update(p.Partials))
+	s.check(s.partials.update(p.Partials))
 	if !s.loadedMore && !hasMoreThanPartials(p) {
 		return
 	}
@@ -117,15 +134,14 @@ func (s *matchState) store(p *matcher.Progress, at int64) {
 }
 
 // Capture implements matcher.Host.
-func (s *matchState) Capture(id matcher.CaptureID) matcher.Capture {
-	c, found, err := s.captures.Get(id)
-	s.require(found, err)
+func (s *matchState) Capture(id matcher.CaptureID) (c matcher.Capture) {
+	s.require(s.captures.Lookup(id, erased.Borrow(erased.RefTo(&c))))
 	return c
 }
 
 // SetCapture implements matcher.Host.
 func (s *matchState) SetCapture(id matcher.CaptureID, c matcher.Capture) {
-	s.check(s.captures.Put(id, c))
+	s.check(s.captures.Store(id, erased.Borrow(erased.RefTo(&c))))
 }
 
 // RemoveCapture implements matcher.Host.
@@ -164,14 +180,19 @@ func (s *matchState) SetMember(at matcher.Slot, v matcher.Member) { s.check(s.me
 // RemoveMember implements matcher.Host.
 func (s *matchState) RemoveMember(at matcher.Slot) { s.check(s.members.Remove(at)) }
 
+// setUses stores the positive number of uses of a record.
+func (s *matchState) setUses(id matcher.RecordID, n int32) {
+	s.check(s.uses.Store(id, erased.Borrow(erased.RefTo(&n))))
+}
+
 // removeUse counts that a use of a record is gone, and reports whether any remain.
 func (s *matchState) removeUse(id matcher.RecordID) (used bool) {
-	n, found, err := s.uses.Get(id)
-	s.require(found, err)
+	var n int32
+	s.require(s.uses.Lookup(id, erased.Borrow(erased.RefTo(&n))))
 	if n <= 1 {
 		s.check(s.uses.Remove(id))
 		return false
 	}
-	s.check(s.uses.Put(id, n-1))
+	s.setUses(id, n-1)
 	return true
 }

@@ -29,7 +29,7 @@ func (o *matchOp) matchAsArrived(at int64) {
 		if o.err != nil {
 			return
 		}
-		o.accept(v, id)
+		o.accept(v, waiting.Encoded(it), id)
 		waiting.RemoveFirst()
 		o.nextID(&id)
 	}
@@ -51,10 +51,10 @@ func (o *matchOp) matchSorted(at int64) {
 	for i := range sorted {
 		sorted[i] = t.At(records, i)
 	}
-	slices.SortStableFunc(sorted, func(a, b erased.Ref) int { return o.captured.compare(o.spec.program.Compare, a, b) })
+	slices.SortStableFunc(sorted, func(a, b erased.Ref) int { return o.typed.compare(o.spec.program.Compare, a, b) })
 	id := matcher.RecordID{Time: at}
 	for i := 0; i < len(sorted) && o.err == nil; i++ {
-		o.accept(sorted[i], id)
+		o.accept(sorted[i], nil, id)
 		o.nextID(&id)
 	}
 	o.waiting.RemoveThrough(at)

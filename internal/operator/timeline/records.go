@@ -77,6 +77,15 @@ func (r *Records) Get(it *Item) (erased.Ref, error) {
 	return r.decode(key, slot, it.bytes(r.cur.Arena))
 }
 
+// Encoded returns the encoding of the record of an item, which is valid until the timeline changes. It returns nil for
+// a record on disk, because another read could overwrite its bytes.
+func (r *Records) Encoded(it *Item) []byte {
+	if it.onDisk() {
+		return nil
+	}
+	return it.bytes(r.cur.Arena)
+}
+
 // GetOutside is Get for an encoded record that is in no timeline. id is not 0, and no other record ever has it.
 func (r *Records) GetOutside(id uint64, src []byte) (erased.Ref, error) {
 	key, slot := cacheKey{id: id}, int(id*0x9e3779b97f4a7c15>>(64-cacheBits))
