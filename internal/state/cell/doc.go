@@ -11,6 +11,8 @@
 //
 //	rows := cell.ValueIn((*cell.Registry)(r), "rows", rowType, cell.Collect(opts))
 //
+// A [Bundle] keeps several small collections of a key in one block.
+//
 // In the methods of a cell, p is the address of a key's entry; see package entry. No function keeps the
 // address of a key or a value, and a function that reads needs a zero value to read into.
 //

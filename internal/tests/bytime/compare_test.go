@@ -287,6 +287,16 @@ func TestWindowTablesEqualTheStore(t *testing.T) {
 	})
 }
 
+// The frequent keys collect so many partial matches that their state leaves its one block, to which it returns as they
+// time out.
+func TestPatternKeysThatGrowAndShrinkSurviveCheckpoints(t *testing.T) {
+	t.Parallel()
+	p := pattern.Begin("a", is(0)).FollowedByAny("b", func(r rec) bool { return r.N%15 == 1 }).Within(40 * ms)
+	for _, on := range settings {
+		t.Run(string(on), func(t *testing.T) { compareOn(t, on, 7, matching(p), 1, false) })
+	}
+}
+
 func TestPatternQueueEqualsTheStore(t *testing.T) {
 	first := pattern.Begin("a", is(0))
 	patterns := []pattern.Pattern[rec]{

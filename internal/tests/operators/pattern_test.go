@@ -35,7 +35,12 @@ func compareWithPatternModel(t *testing.T, seed uint64) {
 		return streamtest.Backend(stream.Heap)
 	}
 	timeouts := p.TimesOut() && seed%3 > 0 // Partial matches are pruned only without TimedOutTo.
-	h := patterntest.NewHarness(t, p.Build(), timeouts, streamtest.Parallelism(1+r.IntN(3)), streamtest.MaxParallelism(4), backend())
+	var options []stream.Option
+	if seed%2 == 1 {
+		options = append(options, patterntest.Padded())
+	}
+	h := patterntest.NewHarnessWith(t, p.Build(), timeouts, options,
+		streamtest.Parallelism(1+r.IntN(3)), streamtest.MaxParallelism(4), backend())
 	var onTime [keys][]timedEvent
 	var matches, timedOut [keys][]string
 	var late []int

@@ -41,7 +41,14 @@ type Harness struct {
 
 // NewHarness returns a harness that captures the late records, and the timeouts if timeouts is true.
 func NewHarness(t *testing.T, p pattern.Pattern[Event], timeouts bool, opts ...streamtest.Option) *Harness {
-	options := []stream.Option{stream.LateTo(LateTag)}
+	return NewHarnessWith(t, p, timeouts, nil, opts...)
+}
+
+// NewHarnessWith is NewHarness with further options of the operator.
+func NewHarnessWith(
+	t *testing.T, p pattern.Pattern[Event], timeouts bool, more []stream.Option, opts ...streamtest.Option,
+) *Harness {
+	options := append([]stream.Option{stream.LateTo(LateTag)}, more...)
 	if timeouts {
 		options = append(options, stream.TimedOutTo(TimedOutTag))
 	}
