@@ -17,6 +17,8 @@ import (
 const (
 	// chunkRecords is the number of records whose keys are looked up together.
 	chunkRecords = 512
+	// stringsLead is the number of records between the prefetch of a record's strings and its encoding.
+	stringsLead = 2 * heap.PrefetchStep
 	// cannotBegin is the note of a record that no step can capture as the first of a match.
 	cannotBegin = 1
 )
@@ -112,7 +114,13 @@ func (o *matchOp) receive(rows *stage.Rows) error {
 	}
 	o.Count(rows, rows.Times)
 	closed := max(o.Watermark, o.restoredUntil, connector.NoTimestamp)
+	// Another core has written the strings, so their encoding would wait for memory. A join does the same.
+	strings := rows.Strings()
+	strings.Prefetch(0, stringsLead)
 	for i, at := range rows.Times {
+		if i%heap.PrefetchStep == 0 {
+			strings.Prefetch(i+stringsLead, heap.PrefetchStep)
+		}
 		if at <= closed {
 			o.bypassing.AddKeyed(rows, i)
 			continue

@@ -20,9 +20,10 @@ type queue struct {
 	free     []int32
 	created  recordlog.Position
 
-	// runs is a binary heap of all runs but last, to which add appends.
-	runs []run
-	last run
+	// runs is a binary heap of all runs but last, to which add appends. lastTime is the time at which last ends.
+	runs     []run
+	last     run
+	lastTime int64
 	// ready[taken:] holds the records of the earliest milliseconds, which have left the heap.
 	ready []item
 	taken int
@@ -34,7 +35,8 @@ type segment struct {
 	waiting int
 }
 
-// run is consecutive records of a segment that have the same time.
+// run is consecutive records of a segment whose times do not descend. A batch of an ordered source is thus one run,
+// which keeps the heap small. time is that of the first record.
 type run struct {
 	time           int64
 	first          recordlog.Position
@@ -66,11 +68,12 @@ func (q *queue) add(size int, hash uint32, time int64, key, value []byte) *recor
 	s := &q.segments[q.open]
 	p, r := s.Add(hash, time, key, value)
 	s.waiting++
-	if q.last.count == 0 || q.last.time != time {
+	if q.last.count == 0 || time < q.lastTime {
 		q.endRun()
 		q.last = run{time: time, first: p, segment: q.open}
 	}
 	q.last.count++
+	q.lastTime = time
 	q.records++
 	q.bytes += size
 	return r
@@ -137,14 +140,24 @@ func (q *queue) take(upTo int64, n int) []item {
 // readyMillisecond moves the records with the earliest time from the heap to the ready list.
 func (q *queue) readyMillisecond() {
 	from, time := len(q.ready), q.runs[0].time
-	for ; len(q.runs) > 0 && q.runs[0].time == time; q.pop() {
-		first := q.runs[0]
-		s, p := &q.segments[first.segment], first.first
-		for range first.count {
-			r := s.At(p)
-			q.ready, p = append(q.ready, item{r, p, first.segment, r.Hash}), r.Next(p)
+	for len(q.runs) > 0 && q.runs[0].time == time {
+		rest := q.runs[0]
+		s := &q.segments[rest.segment]
+		for ; rest.count > 0; rest.count-- {
+			r := s.At(rest.first)
+			if r.Time != time {
+				rest.time = r.Time
+				break
+			}
+			q.ready = append(q.ready, item{r, rest.first, rest.segment, r.Hash})
+			rest.first = r.Next(rest.first)
 		}
-		s.Prefetch(p) // The next records of a source probably follow.
+		s.Prefetch(rest.first) // The next records of a source probably follow.
+		if rest.count > 0 {
+			q.sink(rest)
+		} else {
+			q.pop()
+		}
 	}
 	slices.SortStableFunc(q.ready[from:], func(a, b item) int { return cmp.Compare(a.hash, b.hash) })
 }
@@ -209,6 +222,21 @@ func (q *queue) rise(i int, r run) {
 		q.runs[i] = q.runs[(i-1)/2]
 	}
 	q.runs[i] = r
+}
+
+// sink replaces the first run with its rest, which usually stays near the top.
+func (q *queue) sink(rest run) {
+	i := 0
+	for child := 1; child < len(q.runs); i, child = child, 2*child+1 {
+		if child+1 < len(q.runs) && q.runs[child+1].before(&q.runs[child]) {
+			child++
+		}
+		if rest.before(&q.runs[child]) {
+			break
+		}
+		q.runs[i] = q.runs[child]
+	}
+	q.runs[i] = rest
 }
 
 // pop removes the first run. The last run is usually among the latest, so the vacancy first sinks to a leaf.
