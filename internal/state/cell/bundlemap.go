@@ -38,6 +38,9 @@ func (m BundledMap[K]) Field() *entry.Field { return m.c.Field }
 
 // Lookup reads the value of k into the zero value *v.
 func (m BundledMap[K]) Lookup(k K, v erased.Ref) (found bool, err error) {
+	if m.part.count == 0 { // This saves a separate map the second encoding of k.
+		return m.c.Lookup(k, v)
+	}
 	key, err := m.c.key.Bytes(k)
 	if err != nil {
 		return false, err
@@ -74,8 +77,13 @@ func (m BundledMap[K]) StoreEncoded(k K, value []byte) error {
 		m.cut(from, to)
 	}
 	isFull := len(part.elements)+len(value) > maxBundled || part.count >= maxHeldBack && part.IsSeparate()
-	if isFull {
-		return m.storeSeparate(m.c.Cursor.P, key, value)
+	if isFull { // The older entries go first, so that the order of the entries is kept.
+		p := m.c.Cursor.P
+		if err := m.separate(p); err != nil {
+			return err
+		}
+		part.Set(0, part.buffer[:0])
+		return m.storeSeparate(p, key, value)
 	}
 	part.buffer = snapshot.AppendItem(append(m.edit(), key...), m.c.Field.ItemSize, value)
 	part.Set(part.count+1, part.buffer)
@@ -84,6 +92,9 @@ func (m BundledMap[K]) StoreEncoded(k K, value []byte) error {
 
 // Remove removes k, if it is there.
 func (m BundledMap[K]) Remove(k K) error {
+	if m.part.count == 0 {
+		return m.c.Remove(k)
+	}
 	key, err := m.c.key.Bytes(k)
 	if err != nil {
 		return err
@@ -134,9 +145,18 @@ func (m BundledMap[K]) edit() []byte {
 	return part.elements
 }
 
-// cut removes the entry between two offsets of the part.
+// cut removes the entry between two offsets of the part. The last entry takes its place as in a separate map, so both
+// forms list their entries alike.
 func (m BundledMap[K]) cut(from, to int) {
-	m.part.Set(m.part.count-1, slices.Delete(m.edit(), from, to))
+	elements, last := m.edit(), from
+	for next := to; next < len(elements); _, next = m.valueAt(next) {
+		last = next
+	}
+	if last == from {
+		m.part.Set(m.part.count-1, elements[:from])
+		return
+	}
+	m.part.Set(m.part.count-1, slices.Replace(elements[:last], from, to, elements[last:]...))
 }
 
 // separate implements Part.separate.
