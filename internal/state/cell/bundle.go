@@ -17,8 +17,8 @@ const (
 )
 
 // A Bundle keeps several lists and maps of a key in one arena block while they are small. That saves the allocation and
-// the cache misses of each. The block holds their elements in the snapshot encoding, one collection after the other. The
-// collections of a larger key are separate: they have the form of any other list or map, as they do after a restore.
+// the cache misses of each. The block holds their elements in the snapshot encoding, one collection after the other.
+// The collections of a larger key are separate: they have the form of any other list or map, as after a restore.
 //
 // Each collection remains a field with its own presence bit, so snapshots and the rows of a tier do not depend on the
 // form. The collections may be used only between Open and Close, and must have no TTL and no Packing.
