@@ -22,7 +22,8 @@ package agg
 //   - A []byte has the aggregator's own encoding (a flat accumulator), and is also updated in place.
 //   - Any other value, such as a struct with a string, a map or a time, is decoded before each call and
 //     encoded after Add and Merge. A record therefore costs time in proportion to the accumulator's size.
-//     If the accumulator itself is a pointer, Add and Merge must not leave it nil.
+//     If the accumulator itself is a pointer, Add and Merge must not leave it nil. Tumbling windows
+//     usually skip the encoding of a small value that has only numbers, booleans and strings.
 //
 // A restore converts an accumulator whose type has changed, as it does other state. An added field gets
 // its value from Init.

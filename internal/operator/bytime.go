@@ -85,7 +85,7 @@ func (k *Keyed) CloseSideStore(side *SideStore) {
 
 // VisitSideStore calls fn with each entry of a side store, while its key is the current key of the main store.
 // No batch may be in progress.
-func (k *Keyed) VisitSideStore(side *SideStore, fn func(entry.Ptr)) error {
+func (k *Keyed) VisitSideStore(side *SideStore, fn func(entry.Ptr) error) error {
 	var list KeyList
 	k.Resize(&list, eachKeyBatch)
 	entries := make([]entry.Ptr, 0, eachKeyBatch)
@@ -93,9 +93,9 @@ func (k *Keyed) VisitSideStore(side *SideStore, fn func(entry.Ptr)) error {
 		left := entries
 		entries = entries[:0]
 		return k.VisitKeys(k.keys.Sub(list.Keys, 0, len(left)), list.Hashes, func(erased.Ref) error {
-			fn(left[0])
+			p := left[0]
 			left = left[1:]
-			return nil
+			return fn(p)
 		})
 	}
 	for p := range side.store.Scattered() {
@@ -118,6 +118,11 @@ func (side *SideStore) Freeze() *heap.Frozen { return side.store.Freeze() }
 func (k *Keyed) BeginIn(side *SideStore, keys erased.Slice, hashes []uint32) {
 	k.store = side.store
 	_ = k.BeginKeys(keys, hashes, nil) // Only timers can fail.
+}
+
+// AppendDraining appends the current entry of Drain and some that follow it, for prefetching.
+func (side *SideStore) AppendDraining(dst []entry.Ptr) []entry.Ptr {
+	return side.store.AppendDraining(dst)
 }
 
 // Drain removes up to budget keys from a side store, and returns their number. It first calls fn for each, as it

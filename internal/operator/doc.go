@@ -85,4 +85,5 @@
 //   - timeline: records in time order.
 //   - windows/general: sessions, triggers and all windows that package pane does not take.
 //   - windows/pane: tumbling and sliding aggregates as slices.
+//   - windows/valuelist: accumulators with strings that need no codec.
 package operator

@@ -234,6 +234,16 @@ func (k *Keyed) addByTime(f *heap.Frozen) {
 	}
 }
 
+// EmptyByTime moves all state by time to the store, for a reason of the operator. IsByTime must be true. It stays true
+// unless the move has filled the memory of a tier.
+func (k *Keyed) EmptyByTime(reason string) error {
+	if err := k.moveToStore(reason); err != nil {
+		return err
+	}
+	k.placement.byTime = true
+	return k.FitMemory()
+}
+
 // moveToStore moves all state by time to the store. A failure names no record, because no record has caused it.
 func (k *Keyed) moveToStore(reason string) error {
 	keys, records := k.countByTime()

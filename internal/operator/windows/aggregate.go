@@ -30,6 +30,8 @@ type aggregator struct {
 	// coder is nil unless the accumulator has pointers. init, add and merge then take the encoded accumulator,
 	// and skipped and emit take its value.
 	coder *acccodec.Coder
+	// values is nil unless the tables of tumbling windows can keep such an accumulator as a Go value.
+	values *valueForm
 	// migrations are options of state.Migrate.
 	migrations []state.Option
 	// detach is true if a result could point into the accumulator.
@@ -130,6 +132,7 @@ func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w window.A
 // each record is followed by an encoding.
 func (a *aggregator) encodeIfNeeded(typ *anycodec.Type) (err error) {
 	a.coder, err = acccodec.New(typ, a.init)
+	a.values = a.newValueForm(typ.Type)
 	if a.coder == nil && err == nil {
 		return nil
 	}
@@ -138,6 +141,7 @@ func (a *aggregator) encodeIfNeeded(typ *anycodec.Type) (err error) {
 	a.add = a.coder.Adding(a.add)
 	a.merge = a.coder.Merging(a.merge)
 	a.paneLoop = (*paneOp).addAll
+	a.tableLoop = (*paneOp).addToValues
 	a.generalLoop = nil
 	return err
 }

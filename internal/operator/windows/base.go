@@ -126,6 +126,12 @@ func (b *base) fire(d *drops, key erased.Ref, f window.Firing, acc erased.Ref, a
 	if a.coder != nil {
 		acc = a.coder.Value(*erased.As[[]byte](acc))
 	}
+	return b.fireDecoded(d, key, f, acc, at)
+}
+
+// fireDecoded is the rest of fire, for an accumulator of the aggregator's own type.
+func (b *base) fireDecoded(d *drops, key erased.Ref, f window.Firing, acc erased.Ref, at int64) error {
+	a := b.agg
 	if a.skipped != nil {
 		d.leftOut(f.Window, a.skipped(acc))
 	}

@@ -81,9 +81,23 @@ func (o *paneOp) Open(c *stage.Context) error {
 
 // Snapshot implements stage.Operator.
 func (o *paneOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	if err := o.fitValues(); err != nil {
+		return stage.Part{}, err
+	}
 	part, err := o.base.Snapshot(b)
 	part.Expiry = o.expired.Stored(o.Watermark)
 	return part, err
+}
+
+// Close implements stage.Operator.
+func (o *paneOp) Close() error {
+	if w := o.tumbling; w != nil && w.budget != nil {
+		w.budget.loan.Close()
+		for _, t := range w.open {
+			t.clearValues()
+		}
+	}
+	return o.base.Close()
 }
 
 func (o *paneOp) receive(rows *stage.Rows) error {

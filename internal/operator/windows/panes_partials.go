@@ -19,7 +19,11 @@ func (o *paneOp) receivePartials(rows *stage.Rows) error {
 	o.Count(rows, rows.Times)
 	o.CountIn(int(records) - rows.Len())
 	o.Context.Metrics.Counter("recordsPreAggregated").Add(records)
-	return o.route(rows, loops{(*paneOp).mergeIntoTable, (*paneOp).mergeIntoPanes})
+	l := loops{(*paneOp).mergeIntoTable, (*paneOp).mergeIntoPanes}
+	if o.agg.values != nil {
+		l.toTable = (*paneOp).mergeIntoValues
+	}
+	return o.route(rows, l)
 }
 
 func (o *paneOp) mergeIntoPanes(rows *stage.Rows) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
+	"github.com/weirstream/weir/internal/operator/windows/valuelist"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
@@ -33,14 +34,21 @@ type tumbling struct {
 	stored pane.Starts
 	// rest collects the records of a batch that are in no table.
 	rest stage.Rows
+	// budget and acc are nil unless the accumulators are Go values. acc holds the one that is in use.
+	budget *valueBudget
+	acc    erased.Ref
 }
 
 // windowTable is the table of one window.
 type windowTable struct {
 	*operator.SideStore
 	span window.Span
-	// field is the accumulator.
-	field entry.Field
+	// field is the accumulator, or its handle in values if that is not nil.
+	field  entry.Field
+	values *valuelist.List
+	// The values of the next prefetched entries to fire are in the CPU cache. firing is a buffer for those entries.
+	prefetched int
+	firing     []entry.Ptr
 	// part collects the window's records if a batch has other records too.
 	part stage.Rows
 }
@@ -51,14 +59,33 @@ func (o *paneOp) newTumbling() *tumbling {
 	if slices.ContainsFunc(o.Registry.Fields(), func(f *entry.Field) bool { return f != o.panes.Field() }) {
 		return nil
 	}
-	if o.lateness > 0 || o.windows.Size() != o.windows.Slide() || !o.panes.FitsEntry() || !o.KeepByTime(o) {
+	firesOnce := o.lateness == 0 && o.windows.Size() == o.windows.Slide()
+	isSmall := o.panes.FitsEntry() || o.agg.values != nil
+	if !firesOnce || !isSmall || !o.KeepByTime(o) {
 		return nil
 	}
 	w := &tumbling{stored: o.panes.Loaded(), limit: maxTables}
 	if o.Keys().Pointers {
 		w.limit = maxTextTables
 	}
+	if o.agg.values != nil {
+		w.budget = newValueBudget(o.Context.Pool.OpenLoan(o.Context.Operator))
+		w.acc = o.agg.values.NewPadded()
+	}
 	return w
+}
+
+// newTable returns an empty table.
+func (o *paneOp) newTable() (t *windowTable, err error) {
+	stored := o.panes.Field()
+	t = &windowTable{field: entry.Field{Name: stored.Name, Format: stored.Format, Size: o.spec.Accumulator.Size()}}
+	if form := o.agg.values; form != nil {
+		t.field.Size = unsafe.Sizeof(valuelist.Handle{})
+		t.values = valuelist.New(form.Type)
+	}
+	t.field.Format.Size = int(max(t.field.Size, 1)) // This tells the store that the value is in the entry.
+	t.SideStore, err = o.NewSideStore(&t.field)
+	return t, err
 }
 
 // tableOf returns the table for a record with an event time, or nil if the store must handle the record. The
@@ -78,19 +105,14 @@ func (o *paneOp) tableOf(ts int64) (t *windowTable, span window.Span, err error)
 			return t, span, nil
 		}
 	}
-	if w.stored.MayHave(span.Start) || len(w.open) == w.limit {
+	if w.stored.MayHave(span.Start) || len(w.open) == w.limit || !w.budget.allowsTable(o.Len()) {
 		w.stored.Add(span.Start)
 		return nil, span, nil
 	}
 	if last := len(w.spare) - 1; last >= 0 {
 		t, w.spare = w.spare[last], w.spare[:last]
-	} else {
-		stored := o.panes.Field()
-		t = &windowTable{field: entry.Field{Name: stored.Name, Format: stored.Format, Size: o.spec.Accumulator.Size()}}
-		t.field.Format.Size = int(max(t.field.Size, 1)) // This tells the store that the value is in the entry.
-		if t.SideStore, err = o.NewSideStore(&t.field); err != nil {
-			return nil, span, err
-		}
+	} else if t, err = o.newTable(); err != nil {
+		return nil, span, err
 	}
 	t.span, w.open = span, slices.Insert(w.open, i, t)
 	return t, span, nil
@@ -109,6 +131,9 @@ func (o *paneOp) route(rows *stage.Rows, l loops) error {
 		return o.run(nil, rows, l)
 	}
 	if err := o.Place(rows); err != nil {
+		return err
+	}
+	if err := o.fitValues(); err != nil {
 		return err
 	}
 	if !o.IsByTime() {
@@ -246,7 +271,7 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 		o.expired.Fired(at)
 		firing := window.Firing{Window: t.span, Timing: window.OnTime}
 		drained, more, err := o.Drain(t.SideStore, at, budget-fired, func(key erased.Ref) error {
-			if err := o.fire(&o.drops, key, firing, o.agg.at(t.field.At(o.Cursor.P)), at); err != nil {
+			if err := o.fireEntry(t, key, firing, at); err != nil {
 				return o.FailKey(inWindow(t.span, err))
 			}
 			return nil
@@ -257,6 +282,18 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 		budget = budget - fired - drained
 		w.open = slices.Delete(w.open, 0, 1)
 		w.spare = append(w.spare, t)
+		t.clearValues()
+	}
+	if err := o.fitValues(); err != nil {
+		return false, err
 	}
 	return o.Keyed.Advance(wm, budget)
+}
+
+// fireEntry emits the result of the current key in a table.
+func (o *paneOp) fireEntry(t *windowTable, key erased.Ref, f window.Firing, at int64) error {
+	if t.values != nil {
+		return o.fireDecoded(&o.drops, key, f, t.copyFiring(o.Cursor.P), at)
+	}
+	return o.fire(&o.drops, key, f, o.agg.at(t.field.At(o.Cursor.P)), at)
 }

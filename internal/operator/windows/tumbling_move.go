@@ -4,13 +4,17 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
 
-// LogSize implements operator.ByTime. Windows have no logs.
-func (o *paneOp) LogSize() (records, outside int) { return 0, 0 }
+// LogSize implements operator.ByTime. Windows have no logs, but their Go values are outside the arena.
+func (o *paneOp) LogSize() (records, outside int) {
+	outside, _ = o.tumbling.measureValues()
+	return 0, outside
+}
 
 // InspectStore implements operator.ByTime. A window with slices in the store must not get a table.
 func (o *paneOp) InspectStore() error {
@@ -27,18 +31,33 @@ func (o *paneOp) MoveToStore() error {
 	var timers []int64
 	for _, t := range w.open {
 		w.stored.Add(t.span.Start)
-		err := o.VisitSideStore(t.SideStore, func(from entry.Ptr) {
-			to := o.panes.At(t.span.Start).Raw(o.agg.acc)
-			copy(unsafe.Slice((*byte)(to), t.field.Size), unsafe.Slice((*byte)(t.field.At(from)), t.field.Size))
+		err := o.VisitSideStore(t.SideStore, func(from entry.Ptr) error {
+			if err := o.copyAccumulator(o.panes.At(t.span.Start), t, from); err != nil {
+				return err
+			}
 			o.panes.Keep()
 			timers = o.scheduleMoved(t.span.MaxTimestamp(), timers)
+			return nil
 		})
 		if err != nil {
 			return o.Fail(err)
 		}
 		o.CloseSideStore(t.SideStore)
+		t.clearValues()
 	}
 	w.open, w.spare = nil, nil
+	return nil
+}
+
+// copyAccumulator sets a new accumulator of the store to that of an entry of a table.
+func (o *paneOp) copyAccumulator(to erased.Ref, t *windowTable, from entry.Ptr) (err error) {
+	if t.values != nil {
+		encoded := erased.As[[]byte](to)
+		*encoded, err = o.agg.encodeValue(*encoded, t.values, *handleAt(&t.field, from), o.tumbling.acc)
+		return err
+	}
+	size := t.field.Size
+	copy(unsafe.Slice((*byte)(to.Raw(o.agg.acc)), size), unsafe.Slice((*byte)(t.field.At(from)), size))
 	return nil
 }
 

@@ -1,8 +1,10 @@
 package windows
 
 import (
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
+	"github.com/weirstream/weir/internal/operator/windows/valuelist"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -15,6 +17,11 @@ type frozenTables struct {
 	panes *pane.Store
 	// tables is in time order.
 	tables []frozenTable
+	// The following fields are for tables with Go values. acc holds one value, and encoded all of the current key group.
+	agg     *aggregator
+	budget  *valueBudget
+	acc     erased.Ref
+	encoded []byte
 
 	// The slices of keys[i] are those from ends[i] to ends[i+1]. dues holds the time at which each fires.
 	// current is the index of the key that eachKey is passing.
@@ -30,15 +37,25 @@ type frozenTable struct {
 	*heap.Frozen
 	span  window.Span
 	field *entry.Field
+	// values is as in windowTable.
+	values *valuelist.List
 	// left holds the entries of the current key group that are not merged yet.
 	left heap.Entries
 }
 
 // FreezeByTime implements operator.ByTime.
 func (o *paneOp) FreezeByTime() heap.FrozenByTime {
-	f := &frozenTables{panes: o.panes}
+	f := &frozenTables{panes: o.panes, agg: o.agg, budget: o.tumbling.budget}
+	if form := o.agg.values; form != nil {
+		f.acc = form.NewPadded()
+	}
 	for _, t := range o.tumbling.open {
-		f.tables = append(f.tables, frozenTable{Frozen: t.Freeze(), span: t.span, field: &t.field})
+		frozen := frozenTable{Frozen: t.Freeze(), span: t.span, field: &t.field}
+		if t.values != nil {
+			frozen.values = t.values.Freeze()
+			f.budget.frozen.Add(int64(frozen.values.Footprint()))
+		}
+		f.tables = append(f.tables, frozen)
 	}
 	return f
 }
@@ -49,6 +66,7 @@ func (f *frozenTables) BeginGroup(group int, _ memory.View) (err error) {
 	f.ends = f.ends[:0]
 	f.slices = f.slices[:0]
 	f.dues = f.dues[:0]
+	f.encoded = f.encoded[:0]
 	for i := range f.tables {
 		if f.tables[i].left, err = f.tables[i].Entries(group); err != nil {
 			return err
@@ -58,11 +76,26 @@ func (f *frozenTables) BeginGroup(group int, _ memory.View) (err error) {
 		if n := len(f.keys); n == 0 || f.keys[n-1].Compare(key) != 0 {
 			f.keys, f.ends = append(f.keys, key), append(f.ends, len(f.slices))
 		}
-		f.slices = append(f.slices, pane.Outside{Start: t.span.Start, Acc: t.field.At(t.left.Pop())})
+		slice, err := f.popSlice(t)
+		if err != nil {
+			return err
+		}
+		f.slices = append(f.slices, slice)
 		f.dues = append(f.dues, t.span.MaxTimestamp())
 	}
 	f.ends = append(f.ends, len(f.slices))
 	return nil
+}
+
+// popSlice removes the first entry that is left of a table, and returns its accumulator.
+func (f *frozenTables) popSlice(t *frozenTable) (slice pane.Outside, err error) {
+	p := t.left.Pop()
+	if t.values == nil {
+		return pane.Outside{Start: t.span.Start, Acc: t.field.At(p)}, nil
+	}
+	start := len(f.encoded)
+	f.encoded, err = f.agg.encodeValue(f.encoded, t.values, *handleAt(t.field, p), f.acc)
+	return pane.Outside{Start: t.span.Start, Flat: f.encoded[start:]}, err
 }
 
 // lowest returns the lowest key that is left and the earliest table that has it, or nil.
@@ -116,5 +149,9 @@ func (f *frozenTables) appendTimers(dst, stored []byte) []byte {
 func (f *frozenTables) Release() {
 	for _, t := range f.tables {
 		t.Release()
+		if t.values != nil {
+			f.budget.frozen.Add(-int64(t.values.Footprint()))
+			t.values.Clear()
+		}
 	}
 }

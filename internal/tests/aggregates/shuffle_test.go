@@ -97,6 +97,29 @@ func (w *twins) add(in bids) {
 	addTwins(w, in, "fixed", agg.Sum(checkedPrice))
 	addTwins(w, in, "flat", agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)))
 	addTwins(w, in, "encoded", priceCounts{})
+	addTwins(w, in, "text", lastInOrder{})
+}
+
+// textAndSum is an accumulator that tumbling windows keep as a Go value.
+type textAndSum struct {
+	Text string
+	Sum  int64
+}
+
+// lastInOrder sums the prices, and keeps the one that is last in alphabetical order.
+type lastInOrder struct{}
+
+func (lastInOrder) Kind() string                              { return "last in order" }
+func (lastInOrder) Init(*textAndSum)                          {}
+func (lastInOrder) Result(acc *textAndSum) (textAndSum, bool) { return *acc, true }
+
+func (a lastInOrder) Add(acc *textAndSum, b bid) error {
+	return a.Merge(acc, &textAndSum{fmt.Sprint(checkedPrice(b)), b.Price})
+}
+
+func (lastInOrder) Merge(acc, other *textAndSum) error {
+	*acc = textAndSum{max(acc.Text, other.Text), acc.Sum + other.Sum}
+	return nil
 }
 
 func (w *twins) wantSameOutput(t *testing.T) {

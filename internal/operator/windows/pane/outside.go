@@ -8,7 +8,9 @@ import (
 // Outside is a slice of a key that its operator keeps outside the key's entry.
 type Outside struct {
 	Start int64
-	Acc   unsafe.Pointer
+	// Acc is an accumulator of a fixed size, and Flat a flat one.
+	Acc  unsafe.Pointer
+	Flat []byte
 }
 
 // FitsEntry reports whether an accumulator has a small, fixed size.
@@ -40,16 +42,23 @@ func (s *Starts) MayHave(start int64) bool { return uint64(start)^1<<63 <= *s.sl
 func (s *Store) Loaded() Starts { return s.loaded }
 
 // AppendMerged appends the snapshot encoding of a key's slices: those of the encoded value stored, which may be
-// nil, and further slices with other starts, in ascending order. It requires FitsEntry. Any goroutine may call it.
+// nil, and further slices with other starts, in ascending order. Any goroutine may call it.
 func (s *Store) AppendMerged(dst, stored []byte, further []Outside) []byte {
 	count, k := binary.Uvarint(stored)
 	dst, stored = binary.AppendUvarint(dst, count+uint64(len(further))), stored[k:]
-	size := startSize + s.layout.Size()
 	for _, o := range further {
 		for len(stored) > 0 && int64(binary.LittleEndian.Uint64(stored)) < o.Start {
-			dst, stored = append(dst, stored[:size]...), stored[size:]
+			_, rest, _ := s.cut(stored[startSize:]) // appendField has just written the value.
+			dst = append(dst, stored[:len(stored)-len(rest)]...)
+			stored = rest
 		}
-		dst = s.layout.AppendRaw(binary.LittleEndian.AppendUint64(dst, uint64(o.Start)), o.Acc)
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(o.Start))
+		if s.flat {
+			dst = binary.AppendUvarint(dst, uint64(len(o.Flat)))
+			dst = append(dst, o.Flat...)
+		} else {
+			dst = s.layout.AppendRaw(dst, o.Acc)
+		}
 	}
 	return append(dst, stored...)
 }

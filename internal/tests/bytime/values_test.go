@@ -1,0 +1,174 @@
+//go:build long
+
+package bytime
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+	"unsafe"
+	"weak"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// story is an accumulator that the table of a window keeps as a Go value.
+type story struct {
+	Digest  int64
+	Texts   [2]string
+	Odd     bool
+	Numbers string
+	Float   float64
+}
+
+// telling is an aggregator whose strings grow, shrink, trade places and are invalid UTF-8. It keeps up to longest bytes
+// of a record's text.
+type telling struct{ longest int }
+
+func (telling) Kind() string            { return "telling" }
+func (telling) Init(acc *story)         { acc.Numbers = "\xff" }
+func (telling) Merge(_, _ *story) error { panic("a tumbling window has one slice") }
+
+func (a telling) Add(acc *story, r rec) error {
+	acc.Digest = acc.Digest*31 + r.N
+	acc.Odd = !acc.Odd
+	acc.Texts = [2]string{r.Text[:min(len(r.Text), a.longest)], acc.Texts[0]}
+	acc.Numbers += strconv.FormatInt(r.N, 36)
+	if len(acc.Numbers) > 60 {
+		acc.Numbers = acc.Numbers[50:]
+	}
+	acc.Float = []float64{math.Copysign(0, -1), math.NaN(), 1}[r.N%3]
+	return nil
+}
+
+func (telling) Result(acc *story) (story, bool) { return *acc, true }
+
+func stories(size time.Duration, longest int) operatorOf {
+	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
+		format := func(key string, w window.Span, s story) string { return fmt.Sprint(key, " ", w.Start, s) }
+		return stream.Aggregate(a, "op", window.Tumbling(size), agg.Aggregator[rec, story, story](telling{longest}), format)
+	}
+}
+
+func TestWindowsOfGoValuesEqualTheStore(t *testing.T) {
+	forSeeds(t, 12, func(t *testing.T, seed uint64) {
+		longest := 500
+		if seed%4 == 0 { // Some accumulators are too large for a table.
+			longest = math.MaxInt
+		}
+		compare(t, seed, stories([]time.Duration{2, 15, 100, 400}[seed/3]*ms, longest), 1, true)
+	})
+}
+
+// withBudget opens the subtask again, without state, in a pool with a budget.
+func (s *subtask) withBudget(bytes int64) *subtask {
+	check(s.t, s.op.Close())
+	check(s.t, s.pool.Close())
+	s.pool = memory.NewPool(bytes)
+	s.open(nil)
+	return s
+}
+
+// outsidePool returns the bytes for which the operator accounts beyond those in the pool.
+func (s *subtask) outsidePool() int64 {
+	u := s.pool.Usage()
+	return u.ByOperator["op"] - u.InUse
+}
+
+func TestGoValuesFitWhereEncodedOnesDo(t *testing.T) {
+	const steps = 100
+	add := stories(time.Second, 100)
+	want := newSubtask(t, add, storeOnly)
+	for step := range int64(steps) {
+		want.push(false, uniqueKeys(step))
+	}
+	budget := want.pool.Reserved() * 21 / 20 // The gaps in a pool depend on the order of its allocations.
+	got := newSubtask(t, add, full).withBudget(budget)
+	var peak int64
+	for step := range int64(steps) {
+		got.push(false, uniqueKeys(step))
+		peak = max(peak, got.outsidePool())
+	}
+	if peak < budget/16 || peak > budget/7 {
+		t.Errorf("the Go values took up to %d bytes, want about an eighth of %d", peak, budget)
+	}
+	got.advance(1000)
+	want.advance(1000)
+	requireSameResults(t, got, want)
+
+	got.push(false, uniqueKeys(2000))
+	if got.entries() > 0 {
+		t.Errorf("the store has %d keys after the peak has passed", got.entries())
+	}
+}
+
+func TestWindowsThatNeverFitMoveOnlyOnce(t *testing.T) {
+	s := newSubtask(t, stories(40*ms, 100), full).withBudget(32 << 20)
+	for step := range int64(120) {
+		s.push(false, uniqueKeys(step))
+		s.advance(step - 5)
+		// The first quarter of each window would fit in a table.
+		if inStore := s.entries() > 0; step%40 == 10 && inStore != (step > 40) {
+			t.Errorf("the store has %d keys in step %d", s.entries(), step)
+		}
+	}
+}
+
+func TestGoValuesYieldToOtherState(t *testing.T) {
+	const budget = 64 << 20
+	for name, wake := range map[string]func(*subtask){
+		"record":    func(s *subtask) { s.push(false, uniqueKeys(0)[:1]) },
+		"watermark": func(s *subtask) { s.advance(1) },
+		"barrier":   func(s *subtask) { s.checkpoint() },
+	} {
+		s := newSubtask(t, stories(time.Second, 100), full).withBudget(budget)
+		s.push(false, uniqueKeys(0))
+		s.advance(0)
+		if s.entries() > 0 || s.outsidePool() < 500*100 {
+			t.Fatalf("%s: the store has %d keys, and the Go values count as %d bytes", name, s.entries(), s.outsidePool())
+		}
+		rest := budget - s.pool.Reserved()
+		check(t, s.pool.Charge(rest)) // The values take nothing from other operators, even before this one runs again.
+		check(t, s.pool.Charge(budget/2-rest))
+		wake(s)
+		if s.entries() != 500 || s.outsidePool() > 0 {
+			t.Errorf("%s: the store has %d keys, and %d bytes of Go values remain", name, s.entries(), s.outsidePool())
+		}
+		check(t, s.pool.Charge(-budget/2))
+		s.push(false, uniqueKeys(1000))
+		if s.entries() != 500 {
+			t.Errorf("%s: a new window is in the store, although the memory is free again", name)
+		}
+	}
+}
+
+func TestPendingSnapshotCountsItsGoValues(t *testing.T) {
+	s := newSubtask(t, stories(10*ms, 100), full)
+	s.push(false, uniqueKeys(0))
+	part := s.freeze()
+	s.advance(10)
+	pending := s.outsidePool()
+	s.encode(part)
+	s.advance(11)
+	if freed := pending - s.outsidePool(); freed < 500*100 {
+		t.Errorf("the end of the snapshot has freed %d bytes", freed)
+	}
+}
+
+func TestGoValuesKeepNoBufferOfARecord(t *testing.T) {
+	s := newSubtask(t, stories(10*ms, 20), full)
+	buffer := strings.Repeat("x", 1<<20)
+	alive := weak.Make(unsafe.StringData(buffer))
+	s.push(false, []rec{{Key: "k", Text: buffer}})
+	runtime.GC()
+	if alive.Value() != nil || s.entries() > 0 {
+		t.Errorf("the buffer is alive: %t, and the store has %d keys", alive.Value() != nil, s.entries())
+	}
+}
