@@ -2,7 +2,7 @@ package avroplan
 
 import "reflect"
 
-// IsVerbatim reports whether the type consists only of numbers, booleans and strings, all of which p stores bit for bit.
+// IsVerbatim reports whether the type has only numbers, booleans and strings, all of which p stores bit for bit.
 // Every value then has an encoding and comes back as it was, including a NaN, a negative zero and invalid UTF-8.
 func (p *Plan) IsVerbatim() bool { return p.root.isVerbatim() }
 

@@ -46,7 +46,7 @@ type windowTable struct {
 	// field is the accumulator, or its handle in values if that is not nil.
 	field  entry.Field
 	values *valuelist.List
-	// The values of the next prefetched entries to fire are in the CPU cache. firing is a buffer for those entries.
+	// prefetched counts the next entries to fire whose values are prefetched. firing is a buffer for those entries.
 	prefetched int
 	firing     []entry.Ptr
 	// part collects the window's records if a batch has other records too.

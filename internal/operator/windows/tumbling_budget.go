@@ -1,7 +1,7 @@
 package windows
 
-// This file keeps the Go values of tumbling windows within the memory budget. With lsm, the kit also counts them against
-// the memory of the tier; see LogSize.
+// This file keeps the Go values of tumbling windows within the memory budget. With lsm, the kit also counts them
+// against the memory of the tier; see LogSize.
 
 import (
 	"math"

@@ -26,8 +26,8 @@ type valueForm struct {
 	add, merge func(acc, v erased.Ref) error
 }
 
-// newValueForm returns nil unless an accumulator may stay a Go value. That must not change a result, so the encoding must
-// neither alter nor refuse any value. The functions of a must not take encoded accumulators yet.
+// newValueForm returns nil unless an accumulator may stay a Go value. That must not change a result, so the encoding
+// must neither alter nor refuse any value. The functions of a must not take encoded accumulators yet.
 func (a *aggregator) newValueForm(t *erased.Type) *valueForm {
 	hasStrings := a.coder != nil && t.Pointers
 	if !hasStrings || !a.coder.IsVerbatim() || t.Size > maxTypeSize {
@@ -41,11 +41,11 @@ func handleAt(field *entry.Field, p entry.Ptr) *valuelist.Handle {
 	return (*valuelist.Handle)(field.At(p))
 }
 
-// encodeValue appends the encoded form of a value in a list. scratch is a variable of its type.
-func (a *aggregator) encodeValue(dst []byte, l *valuelist.List, h valuelist.Handle, scratch erased.Ref) ([]byte, error) {
-	defer a.values.Clear(scratch)
-	l.View(h, scratch)
-	return a.coder.Append(dst, scratch)
+// encodeValue appends the encoded form of a value in a list. v is a variable of its type.
+func (a *aggregator) encodeValue(dst []byte, l *valuelist.List, h valuelist.Handle, v erased.Ref) ([]byte, error) {
+	defer a.values.Clear(v)
+	l.View(h, v)
+	return a.coder.Append(dst, v)
 }
 
 // clearValues frees the Go values of a table, if it has any.

@@ -81,7 +81,8 @@ func TestVerbatimTypesKeepEachBit(t *testing.T) {
 		Names    [2]string
 		Flag     bool `json:"flag,omitempty"`
 	}
-	v := with[extremes]{invalid, extremes{math.MaxUint64, math.MinInt64, -128, 1, [3]byte{255}, [2]string{"", invalid}, true}}
+	v := with[extremes]{Text: invalid}
+	v.Field = extremes{math.MaxUint64, math.MinInt64, -128, 1, [3]byte{255}, [2]string{"", invalid}, true}
 	if got := roundTrip(t, v); got != v {
 		t.Errorf("%v has become %v", v, got)
 	}

@@ -53,7 +53,8 @@ func (telling) Result(acc *story) (story, bool) { return *acc, true }
 func stories(size time.Duration, longest int) operatorOf {
 	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
 		format := func(key string, w window.Span, s story) string { return fmt.Sprint(key, " ", w.Start, s) }
-		return stream.Aggregate(a, "op", window.Tumbling(size), agg.Aggregator[rec, story, story](telling{longest}), format)
+		tell := agg.Aggregator[rec, story, story](telling{longest})
+		return stream.Aggregate(a, "op", window.Tumbling(size), tell, format)
 	}
 }
 
@@ -132,7 +133,7 @@ func TestGoValuesYieldToOtherState(t *testing.T) {
 		s.push(false, uniqueKeys(0))
 		s.advance(0)
 		if s.entries() > 0 || s.outsidePool() < 500*100 {
-			t.Fatalf("%s: the store has %d keys, and the Go values count as %d bytes", name, s.entries(), s.outsidePool())
+			t.Fatalf("%s: the store has %d keys, and the Go values have %d bytes", name, s.entries(), s.outsidePool())
 		}
 		rest := budget - s.pool.Reserved()
 		check(t, s.pool.Charge(rest)) // The values take nothing from other operators, even before this one runs again.

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// A list of minMapped bytes takes its further chunks from a mapping of its own, which has at least a huge page of that size.
+// A list of minMapped bytes takes its further chunks from a mapping of its own, which takes at least that much.
 // On the Go heap, large lists would raise the collector's threshold by their size, and cause many misses of the TLB.
 const minMapped = 2 << 20
 

@@ -1,9 +1,9 @@
-// Package valuelist holds Go values that consist of numbers, booleans and strings, in a form that needs no codec and that
-// the garbage collector does not scan.
+// Package valuelist holds Go values that consist of numbers, booleans and strings, in a form that needs no codec and
+// that the garbage collector does not scan.
 //
 // A value is one block: the words of its memory that belong to no string, the lengths of its strings, and their bytes.
-// Reading and writing a value are therefore plain copies, and one prefetch covers it. With a []T and an allocation for the
-// strings of each value, "orders -job reduce" of bench loses most of its gain to the collector.
+// Reading and writing a value are therefore plain copies, and one prefetch covers it. With a []T and an allocation
+// for the strings of each value, "orders -job reduce" of bench loses most of its gain to the collector.
 //
 // # Invariants
 //
