@@ -57,7 +57,10 @@ func (o *paneOp) fitValues() error {
 	tooLarge := !b.loan.Set(int64(bytes)+b.frozen.Load()) || largest > maxValueSize
 	b.recalled = b.loan.IsRecalled()
 	hasTables := len(w.open)+len(w.spare) > 0
-	if !hasTables || !tooLarge && !b.recalled {
+	// The pool may have filled while the subtask had no input. A move needs both forms at once and would then fail the
+	// job, so the values stay until their windows fire.
+	followsRecall := b.recalled && b.loan.HasRoomToMove(int64(bytes))
+	if !hasTables || !tooLarge && !followsRecall {
 		return nil
 	}
 	reason := "half of state.backend.heap.memory is in use"

@@ -50,6 +50,11 @@ func (l *Loan) Set(bytes int64) (fits bool) {
 // room for the move, during which the state exists in both forms.
 func (l *Loan) IsRecalled() bool { return l.pool.budget > 0 && l.pool.InUse() > l.pool.budget/2 }
 
+// HasRoomToMove reports whether the pool could take a state of some bytes now.
+func (l *Loan) HasRoomToMove(bytes int64) bool {
+	return l.pool.budget == 0 || l.pool.InUse()+bytes <= l.pool.budget
+}
+
 // Close ends the loan.
 func (l *Loan) Close() { l.pool.CloseAccount(l.account) }
 

@@ -28,3 +28,15 @@ func TestLoanStaysBelowTheLimitOfTheGoHeap(t *testing.T) {
 		t.Error("the loan is not limited to a quarter of GOMEMLIMIT")
 	}
 }
+
+func TestLoanHasNoRoomToMoveInAFullPool(t *testing.T) {
+	p := NewPool(1000)
+	defer p.Close()
+	l := p.OpenLoan("op")
+	if err := p.Charge(900); err != nil {
+		t.Fatal(err)
+	}
+	if !l.HasRoomToMove(100) || l.HasRoomToMove(101) {
+		t.Error("the room to move is not the 100 bytes that the budget leaves")
+	}
+}
