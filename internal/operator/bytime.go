@@ -63,6 +63,9 @@ type SideStore struct {
 	cursor entry.Cursor
 }
 
+// Footprint returns the bytes that the side store has in the pool.
+func (side *SideStore) Footprint() int64 { return side.store.Footprint() }
+
 // NewSideStore returns an empty side store, which Close releases.
 func (k *Keyed) NewSideStore(field *entry.Field) (_ *SideStore, err error) {
 	c, side := k.Context, new(SideStore)

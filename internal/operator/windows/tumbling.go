@@ -60,7 +60,8 @@ func (o *paneOp) newTumbling() *tumbling {
 		return nil
 	}
 	firesOnce := o.lateness == 0 && o.windows.Size() == o.windows.Slide()
-	isSmall := o.panes.FitsEntry() || o.agg.values != nil
+	keepsValues := o.agg.values != nil && o.Context.Pool.CanLend()
+	isSmall := o.panes.FitsEntry() || keepsValues
 	if !firesOnce || !isSmall || !o.KeepByTime(o) {
 		return nil
 	}
@@ -68,7 +69,7 @@ func (o *paneOp) newTumbling() *tumbling {
 	if o.Keys().Pointers {
 		w.limit = maxTextTables
 	}
-	if o.agg.values != nil {
+	if keepsValues {
 		w.budget = newValueBudget(o.Context.Pool.OpenLoan(o.Context.Operator))
 		w.acc = o.agg.values.NewPadded()
 	}

@@ -46,6 +46,18 @@ func (w *tumbling) measureValues() (bytes, largest int) {
 	return bytes, largest
 }
 
+// tableBytes returns the memory of the tables without their Go values. It is part of the loan, because a move
+// needs room for a second copy of each key.
+func (w *tumbling) tableBytes() (bytes int64) {
+	for _, t := range w.open {
+		bytes += t.Footprint()
+	}
+	for _, t := range w.spare {
+		bytes += t.Footprint()
+	}
+	return bytes
+}
+
 // fitValues counts the Go values, and moves them to the store if memory is short. No batch may be in progress.
 func (o *paneOp) fitValues() error {
 	w := o.tumbling
@@ -54,12 +66,12 @@ func (o *paneOp) fitValues() error {
 	}
 	b := w.budget
 	bytes, largest := w.measureValues()
-	tooLarge := !b.loan.Set(int64(bytes)+b.frozen.Load()) || largest > maxValueSize
+	tooLarge := !b.loan.Set(int64(bytes)+b.frozen.Load(), w.tableBytes()) || largest > maxValueSize
 	b.recalled = b.loan.IsRecalled()
 	hasTables := len(w.open)+len(w.spare) > 0
 	// The pool may have filled while the subtask had no input. A move needs both forms at once and would then fail the
 	// job, so the values stay until their windows fire.
-	followsRecall := b.recalled && b.loan.HasRoomToMove(int64(bytes))
+	followsRecall := b.recalled && b.loan.HasRoomToMove()
 	if !hasTables || !tooLarge && !followsRecall {
 		return nil
 	}
@@ -73,6 +85,6 @@ func (o *paneOp) fitValues() error {
 	if tooLarge {
 		b.maxKeys = o.Len() / 2
 	}
-	b.loan.Set(b.frozen.Load())
+	b.loan.Set(b.frozen.Load(), 0)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/invariants"
@@ -35,6 +36,8 @@ const (
 // meant to be called rarely, so one lock guards it.
 type Pool struct {
 	budget int64
+	// lent is the sum of the loans.
+	lent atomic.Int64
 
 	mu      sync.Mutex
 	regions []*region

@@ -110,6 +110,26 @@ func TestGoValuesFitWhereEncodedOnesDo(t *testing.T) {
 	}
 }
 
+// The keys take far more than the values. A move has two copies of them, so it must come early enough.
+func TestGoValuesWithLongKeysFitWhereEncodedOnesDo(t *testing.T) {
+	add := stories(time.Second, 1)
+	fill := func(s *subtask) *subtask {
+		for step := range int64(40) {
+			records := uniqueKeys(step)
+			for i := range records {
+				records[i].Key += strings.Repeat("k", 1000)
+			}
+			s.push(false, records)
+		}
+		return s
+	}
+	want := fill(newSubtask(t, add, storeOnly))
+	got := fill(newSubtask(t, add, full).withBudget(want.pool.Reserved() * 21 / 20))
+	got.advance(1000)
+	want.advance(1000)
+	requireSameResults(t, got, want)
+}
+
 func TestWindowsThatNeverFitMoveOnlyOnce(t *testing.T) {
 	s := newSubtask(t, stories(40*ms, 100), full).withBudget(32 << 20)
 	for step := range int64(120) {
