@@ -7,6 +7,12 @@ import (
 	"time"
 )
 
+// elapse moves the virtual clock, and waits for the timers that are due.
+func elapse(d time.Duration) {
+	time.Sleep(d) //nolint:forbidigo // the clock is virtual
+	synctest.Wait()
+}
+
 // peakOf takes megabytes from the pool and frees them again, as a store does at the end of a window.
 func peakOf(t *testing.T, p *Pool, megabytes int) {
 	t.Helper()
@@ -36,8 +42,7 @@ func TestPoolReturnsOnlyMemoryThatStaysFree(t *testing.T) {
 			least := int64(math.MaxInt64)
 			for range 10 {
 				peakOf(t, p, megabytes)
-				time.Sleep(trimDelay / 3)
-				synctest.Wait()
+				elapse(trimDelay / 3)
 				least = min(least, p.Reserved()>>20)
 			}
 			return least
@@ -49,8 +54,7 @@ func TestPoolReturnsOnlyMemoryThatStaysFree(t *testing.T) {
 		if got := steady(small); got < small || got > 2*small {
 			t.Errorf("with peaks of %d MB after those of %d MB, the pool keeps %d MB", small, large, got)
 		}
-		time.Sleep(2 * trimDelay)
-		synctest.Wait()
+		elapse(2 * trimDelay)
 		if got := p.Reserved(); got > 0 {
 			t.Errorf("after the last peak, the pool keeps %d bytes", got)
 		}
@@ -81,8 +85,7 @@ func TestArenaThatRefillsKeepsItsPages(t *testing.T) {
 		if p.InUse() > peak/8 || p.Reserved() != peak {
 			t.Errorf("after a peak of %d bytes, %d are in use and %d reserved", peak, p.InUse(), p.Reserved())
 		}
-		time.Sleep(2 * trimDelay)
-		synctest.Wait()
+		elapse(2 * trimDelay)
 		if p.Reserved() > peak/8 {
 			t.Errorf("long after a peak of %d bytes, %d are reserved", peak, p.Reserved())
 		}
