@@ -45,14 +45,18 @@ type recordContext struct {
 // typedRecords implements records.
 type typedRecords[T any] struct {
 	op *recordContext
+	// record is the variable into which Record reads. It is zero between the calls.
+	record T
 	// emit emits the result of the user's function for match.
 	emit  func(at int64)
 	match pattern.Match[T]
 }
 
 // Record reads a captured record. pattern.Captures calls it.
-func (r *typedRecords[T]) Record(id matcher.RecordID) (v T) {
-	r.op.readRecord(id, erased.Borrow(erased.RefTo(&v)))
+func (r *typedRecords[T]) Record(id matcher.RecordID) T {
+	r.op.readRecord(id, erased.RefTo(&r.record))
+	v := r.record
+	r.record = *new(T)
 	return v
 }
 

@@ -19,6 +19,9 @@ type matchState struct {
 	captures cell.BundledMap[matcher.CaptureID]
 	// uses counts the captures and run entries of each record in captured.
 	uses, captured cell.BundledMap[matcher.RecordID]
+	// capture and useCount pass values to and from the maps, for which a local variable would be allocated.
+	capture  matcher.Capture
+	useCount int32
 
 	held state.List[matcher.Held]
 	// matched is the time up to which records have been matched. It is set while there are partial
@@ -134,14 +137,16 @@ func (s *matchState) storeProgress(p *matcher.Progress, at int64) {
 }
 
 // Capture implements matcher.Host.
-func (s *matchState) Capture(id matcher.CaptureID) (c matcher.Capture) {
-	s.require(s.captures.Lookup(id, erased.Borrow(erased.RefTo(&c))))
-	return c
+func (s *matchState) Capture(id matcher.CaptureID) matcher.Capture {
+	s.capture = matcher.Capture{}
+	s.require(s.captures.Lookup(id, erased.RefTo(&s.capture)))
+	return s.capture
 }
 
 // SetCapture implements matcher.Host.
 func (s *matchState) SetCapture(id matcher.CaptureID, c matcher.Capture) {
-	s.check(s.captures.Store(id, erased.Borrow(erased.RefTo(&c))))
+	s.capture = c
+	s.check(s.captures.Store(id, erased.RefTo(&s.capture)))
 }
 
 // RemoveCapture implements matcher.Host.
@@ -182,13 +187,15 @@ func (s *matchState) RemoveMember(at matcher.Slot) { s.check(s.members.Remove(at
 
 // setUses stores the positive number of uses of a record.
 func (s *matchState) setUses(id matcher.RecordID, n int32) {
-	s.check(s.uses.Store(id, erased.Borrow(erased.RefTo(&n))))
+	s.useCount = n
+	s.check(s.uses.Store(id, erased.RefTo(&s.useCount)))
 }
 
 // removeUse counts that a use of a record is gone, and reports whether any remain.
 func (s *matchState) removeUse(id matcher.RecordID) (used bool) {
-	var n int32
-	s.require(s.uses.Lookup(id, erased.Borrow(erased.RefTo(&n))))
+	s.useCount = 0
+	s.require(s.uses.Lookup(id, erased.RefTo(&s.useCount)))
+	n := s.useCount
 	if n <= 1 {
 		s.check(s.uses.Remove(id))
 		return false
