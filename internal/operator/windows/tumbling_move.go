@@ -45,9 +45,6 @@ func (o *paneOp) MoveToStore() error {
 		o.CloseSideStore(t.SideStore)
 		t.clearValues()
 	}
-	for _, t := range w.spare {
-		o.CloseSideStore(t.SideStore)
-	}
 	w.open, w.spare = nil, nil
 	return nil
 }

@@ -5,6 +5,7 @@ package bytime
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"runtime"
 	"strconv"
 	"strings"
@@ -180,6 +181,22 @@ func TestPendingSnapshotCountsItsGoValues(t *testing.T) {
 	s.advance(11)
 	if freed := pending - s.outsidePool(); freed < 500*100 {
 		t.Errorf("the end of the snapshot has freed %d bytes", freed)
+	}
+}
+
+// The table of a window that has fired is spare, but a pending snapshot still reads it.
+func TestMoveKeepsASpareTableForItsSnapshot(t *testing.T) {
+	const budget = 64 << 20
+	s := newSubtask(t, stories(10*ms, 100), full).withBudget(budget)
+	s.push(false, uniqueKeys(0))
+	want := s.encode(s.freeze())
+	part := s.freeze()
+	s.advance(10)
+	check(t, s.pool.Charge(budget/2))
+	s.advance(11)
+	check(t, s.pool.Charge(-budget/2))
+	if got := s.encode(part); len(want) == 0 || !reflect.DeepEqual(got, want) {
+		t.Error("the move has changed the pending snapshot")
 	}
 }
 
