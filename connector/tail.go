@@ -23,6 +23,8 @@ type Tail interface {
 	// not block. One true answer is enough, so if several readers have splits, each must record its progress in
 	// end. They do so concurrently. A split that has finished counts as emitted, so the source must remember it or
 	// leave it out of later ends. Likewise, an end must not include what the reader cannot emit yet.
+	//
+	// A true answer also counts for all earlier ends. While many ends are awaited, Reached is called only for some.
 	Reached(end any) bool
 }
 

@@ -25,8 +25,8 @@
 //
 // A publication computes the changed rows once if the table has watchers (changelog.go). It wakes only the watchers
 // whose range has a change (ranges.go). While its subscriber runs, a watcher holds no snapshot (watch.go), and the memory of
-// its update is counted (loans.go). Sync asks the sources for their ends, waits for their readers, and then for an epoch
-// (sync.go), or for several if it meets asynchronous calls (drain.go).
+// its update is counted (loans.go). Sync asks the sources for their ends, waits for their readers (goals.go), and then for
+// an epoch (sync.go), or for several if it meets asynchronous calls (drain.go).
 //
 // # Epochs
 //

@@ -98,7 +98,9 @@ func (e *Epochs) include(t *servedTable, s *graph.Stage, seen map[*graph.Stage]b
 			e.sources[n] = &source{node: n, stage: p, feeds: make([]*Feed, s.Parallelism), turn: make(chan struct{}, 1)}
 			e.feeds += s.Parallelism
 		}
-		t.sources = append(t.sources, e.sources[n])
+		q := &goalQueue{source: e.sources[n], reloadable: t.reloadable[n]}
+		q.source.queues = append(q.source.queues, q)
+		t.queues = append(t.queues, q)
 	}
 	for _, in := range s.Inputs {
 		e.include(t, in.From, seen)

@@ -1,8 +1,6 @@
 package liveread
 
 import (
-	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -21,9 +19,8 @@ type source struct {
 	asked atomic.Int64
 	last  foundEnd
 
-	// goals is nil unless Sync waits for the readers. It is replaced under mu, and never changed.
-	mu    sync.Mutex
-	goals atomic.Pointer[[]*goal]
+	// queues has an element for each table that the source leads to.
+	queues []*goalQueue
 }
 
 // foundEnd is a result of connector.Tail.End. The zero value is no result.
@@ -31,15 +28,6 @@ type foundEnd struct {
 	// call is the number of the call, from 1.
 	call int64
 	end  any
-}
-
-// goal is an end for which one call of Sync waits.
-type goal struct {
-	foundEnd
-	// tables holds the tables of the source whose reloads must also end.
-	tables  []string
-	once    sync.Once
-	reached chan struct{}
 }
 
 // SourceTask is the task of a Feed. Any goroutine may call its method, which does not block.
@@ -95,18 +83,11 @@ func (f *Feed) Observe(loaded bool) {
 		f.unsettled = unsettled
 		f.epochs.noteUnsettled(unsettled)
 	}
-	goals := f.source.goals.Load()
-	if goals == nil || tail == nil {
+	if tail == nil {
 		return
 	}
-	reached := false
-	for i, g := range *goals {
-		if i == 0 || g.call != (*goals)[i-1].call {
-			reached = (*tail).Reached(g.end)
-		}
-		if reached && !slices.ContainsFunc(g.tables, (*tail).Reloading) {
-			g.once.Do(func() { close(g.reached) })
-		}
+	for _, q := range f.source.queues {
+		q.observe(*tail)
 	}
 }
 
@@ -166,19 +147,4 @@ func (f *Feed) Checkpoint(id int64, loaded bool) {
 	}
 	e.unsent--
 	e.beginLocked(false)
-}
-
-// changeGoals replaces the goals with the result of change, which receives a copy.
-func (s *source) changeGoals(change func([]*goal) []*goal) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var goals []*goal
-	if p := s.goals.Load(); p != nil {
-		goals = slices.Clone(*p)
-	}
-	if goals = change(goals); len(goals) == 0 {
-		s.goals.Store(nil)
-	} else {
-		s.goals.Store(&goals)
-	}
 }

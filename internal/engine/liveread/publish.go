@@ -24,10 +24,11 @@ const (
 type servedTable struct {
 	epochs *Epochs
 	// index is the position in Epochs.tables.
-	index   int
-	stage   *graph.Stage
-	target  *Target
-	sources []*source
+	index  int
+	stage  *graph.Stage
+	target *Target
+	// queues has an element for each source that leads to the table.
+	queues []*goalQueue
 	// reloadable is the result of reloadableTables.
 	reloadable map[*graph.Node][]string
 	// parts is indexed by subtask, and guarded by Epochs.mu.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
@@ -47,19 +46,19 @@ func (t *servedTable) sync(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.epochs.ctx, cancel)()
-	var tracked []*source
+	var tracked []*goalQueue
 	unbounded := false
-	for _, s := range t.sources {
-		if s.feeds[0].tail.Load() != nil {
-			tracked = append(tracked, s)
+	for _, q := range t.queues {
+		if q.source.feeds[0].tail.Load() != nil {
+			tracked = append(tracked, q)
 		}
-		unbounded = unbounded || s.node.Options["bounded"] != "true"
+		unbounded = unbounded || q.source.node.Options["bounded"] != "true"
 	}
 	if tracked == nil && unbounded {
 		return errNoTail
 	}
-	err := concurrent.Each(ctx, max(len(tracked), 1), tracked, func(ctx context.Context, s *source) error {
-		return s.catchUp(ctx, t.reloadable[s.node])
+	err := concurrent.Each(ctx, max(len(tracked), 1), tracked, func(ctx context.Context, q *goalQueue) error {
+		return q.catchUp(ctx)
 	})
 	if err != nil {
 		return err
@@ -90,8 +89,9 @@ func reloadableTables(served *graph.Node) map[*graph.Node][]string {
 	return tables
 }
 
-// catchUp waits until the source has emitted what its system has committed, and reloads none of the given tables.
-func (s *source) catchUp(ctx context.Context, tables []string) error {
+// catchUp waits until the source has emitted what its system has committed, and reloads none of q.reloadable.
+func (q *goalQueue) catchUp(ctx context.Context) error {
+	s := q.source
 	found, err := s.findEnd(ctx)
 	if err != nil {
 		return fmt.Errorf("source %q: %w: %w", s.node.ID, ErrNoEnd, err)
@@ -99,14 +99,8 @@ func (s *source) catchUp(ctx context.Context, tables []string) error {
 	if found.call == 0 {
 		return nil
 	}
-	g := &goal{foundEnd: found, tables: tables, reached: make(chan struct{})}
-	s.changeGoals(func(goals []*goal) []*goal { return append(goals, g) })
-	defer s.changeGoals(func(goals []*goal) []*goal {
-		return slices.DeleteFunc(goals, func(other *goal) bool { return other == g })
-	})
-	for _, f := range s.feeds {
-		f.task.PostObserve()
-	}
+	g := q.join(found)
+	defer q.leave(g)
 	select {
 	case <-g.reached:
 		return nil
