@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -146,28 +145,24 @@ func (a *attempt) openDir(path string) (storage.Blobs, error) {
 // prepare builds the subtasks of all regions and connects them to the master.
 func (a *attempt) prepare() (err error) {
 	killpoint.Reach("tasks.make")
-	plan := a.master.Plan()
-	a.stages = map[string]*graph.Stage{}
-	for _, s := range plan.Stages {
-		a.stages[s.ID] = s
-	}
+	w := newWiring(a.master.Plan())
+	a.stages = w.stages
 	a.makeRegions()
 	a.permitRestarts()
 	if a.worker, err = worker.New(a.workerConfig()); err != nil {
 		return err
 	}
-	w := newWiring(plan)
 	for _, r := range a.regions {
 		if err := r.wire(w, a.master.Restored()); err != nil {
 			return err
 		}
 	}
 	a.wiring.Store(w)
-	sources := map[string]master.Source{}
+	sources, replaceable := map[string]master.Source{}, a.replaceableStages()
 	for id, f := range w.frontiers {
 		sources[id] = master.Source{
 			Config: w.task(stage.TaskID{Stage: id}).Contexts[0].Config(), Metrics: w.enumeratorMetrics[id], Frontier: f,
-			Replaceable: slices.ContainsFunc(a.regions, func(r *region) bool { return r.restartsAlone && r.hasStage(id) }),
+			Replaceable: replaceable[id],
 		}
 	}
 	err = a.master.Connect(a.wireCheck.links(w.links(w.ids), a.stages), sources)

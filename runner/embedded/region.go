@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,9 +58,15 @@ func (a *attempt) makeRegions() {
 	}
 }
 
-// hasStage reports whether a subtask of the stage belongs to the region.
-func (r *region) hasStage(id string) bool {
-	return slices.ContainsFunc(r.Tasks, func(t stage.TaskID) bool { return t.Stage == id })
+// replaceableStages returns the IDs of the stages that have a subtask in a region that restarts alone.
+func (a *attempt) replaceableStages() map[string]bool {
+	stages := map[string]bool{}
+	for _, r := range a.regions {
+		for _, t := range r.Tasks {
+			stages[t.Stage] = stages[t.Stage] || r.restartsAlone
+		}
+	}
+	return stages
 }
 
 // wire builds the subtasks of the region's current run and puts them into out.
