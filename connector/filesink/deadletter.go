@@ -65,7 +65,7 @@ func (s *fileSet) deadLetter(bad *connector.RecordError) error {
 			return err
 		}
 	}
-	return s.rollBySize(f)
+	return s.afterEncode(f)
 }
 
 // escapeInvalidUTF8 writes each byte that is not valid UTF-8 as \xNN, because JSON would replace

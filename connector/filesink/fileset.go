@@ -1,6 +1,8 @@
 package filesink
 
 import (
+	"cmp"
+	"container/list"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -36,8 +38,10 @@ type fileSet struct {
 	ended []*openFile
 	// closed holds the files that were closed since the last PreCommit.
 	closed []Committable
-	// uses counts the calls of use. It is the clock for finding the least recently used file.
-	uses int64
+	// byUse holds the files of byFolder, the least recently used first.
+	byUse list.List
+	// buffered is the sum of openFile.buffered.
+	buffered int64
 	// runFolder is the folder of the run of records that Write is collecting.
 	runFolder   []byte
 	warnedLimit bool
@@ -60,8 +64,7 @@ func newFileSet(ctx connector.SinkContext, c *config) (*fileSet, error) {
 func (s *fileSet) use(folder []byte) *openFile {
 	f := s.byFolder[string(folder)]
 	if f != nil {
-		s.uses++
-		f.lastUsed = s.uses
+		s.byUse.MoveToBack(f.use)
 	}
 	return f
 }
@@ -81,25 +84,18 @@ func (s *fileSet) openRecordFile(folder string) (*openFile, error) {
 		s.ctx.Logger().Warn("Spark cannot read the destination, because a folder has an empty column or value; build the folder with filesink.HiveFolder",
 			"folder", folder, "destination", s.config.to.name)
 	}
-	s.uses++
-	s.byFolder[folder], f.lastUsed = f, s.uses
+	s.byFolder[folder], f.use = f, s.byUse.PushBack(f)
 	return f, nil
 }
 
 func (s *fileSet) closeLeastRecentlyUsed() error {
-	var oldest *openFile
-	for _, f := range s.byFolder {
-		if oldest == nil || f.lastUsed < oldest.lastUsed {
-			oldest = f
-		}
-	}
 	s.ctx.Count("filesClosedEarly", 1)
 	if !s.warnedLimit {
 		s.warnedLimit = true
 		s.ctx.Logger().Warn("the file sink closes files early because it writes to too many folders at once, which can create many small files; "+
 			"key the stream by the folder, or raise filesink.MaxOpenFiles", "limit", s.config.maxOpenFiles)
 	}
-	return s.closeFile(oldest)
+	return s.closeFile(s.byUse.Front().Value.(*openFile))
 }
 
 func (s *fileSet) open(in store, state fileState, how Compression) (*openFile, error) {
@@ -115,7 +111,7 @@ func (s *fileSet) open(in store, state fileState, how Compression) (*openFile, e
 	if err != nil {
 		return nil, err
 	}
-	f := &openFile{state: state, store: in, compressor: compressor, opened: time.Now()}
+	f := &openFile{state: state, store: in, compressor: compressor, opened: time.Now(), number: s.opened}
 	killpoint.Reach("transaction.begin")
 	if f.data.stagedData, err = in.create(s.ctx.Context(), &f.state); err != nil {
 		return nil, err
@@ -125,8 +121,10 @@ func (s *fileSet) open(in store, state fileState, how Compression) (*openFile, e
 	return f, nil
 }
 
-func (s *fileSet) rollBySize(f *openFile) error {
-	if f.records == 0 || f.size() < s.config.rollSize {
+// afterEncode accounts for the records that a file has received, and closes it if it is full.
+func (s *fileSet) afterEncode(f *openFile) error {
+	s.countBuffer(f)
+	if f.records == 0 || f.written+f.buffered < s.config.rollSize {
 		return nil
 	}
 	return s.closeFile(f)
@@ -149,11 +147,15 @@ func (s *fileSet) end(f *openFile) error {
 			return err
 		}
 	}
-	s.files = slices.DeleteFunc(s.files, func(other *openFile) bool { return other == f })
+	byNumber := func(a, b *openFile) int { return cmp.Compare(a.number, b.number) }
+	i, _ := slices.BinarySearchFunc(s.files, f, byNumber)
+	s.files = slices.Delete(s.files, i, i+1)
+	s.buffered -= f.buffered
 	if f == s.deadLetters {
 		s.deadLetters = nil
 	} else {
 		delete(s.byFolder, f.state.Folder)
+		s.byUse.Remove(f.use)
 	}
 	if f.records == 0 {
 		return errors.Join(f.data.close(), f.store.removeStaged(s.ctx.Context(), &f.state, nil))
@@ -177,24 +179,24 @@ func (s *fileSet) sync(sealed []*openFile) error {
 	return err
 }
 
+// countBuffer must follow each call that changes the encoder of an open file.
+func (s *fileSet) countBuffer(f *openFile) {
+	buffered := f.encoder.Buffered()
+	s.buffered += buffered - f.buffered
+	f.buffered = buffered
+}
+
 // limitMemory flushes the fullest encoders until all encoders are within their budget.
 func (s *fileSet) limitMemory() error {
-	for range s.files {
-		var total, largest int64
-		var fullest *openFile
-		for _, f := range s.files {
-			buffered := f.encoder.Buffered()
-			total += buffered
-			if buffered > largest {
-				largest, fullest = buffered, f
-			}
-		}
-		if total <= encoderBudget {
+	for range s.files { // The encoder of a user may keep bytes through a flush, so the rounds are bounded.
+		if s.buffered <= encoderBudget {
 			break
 		}
+		fullest := slices.MaxFunc(s.files, func(a, b *openFile) int { return cmp.Compare(a.buffered, b.buffered) })
 		if err := fullest.drain(fullest.encoder.Flush); err != nil {
 			return err
 		}
+		s.countBuffer(fullest)
 	}
 	return nil
 }
@@ -217,6 +219,7 @@ func (s *fileSet) flush(age time.Duration) error {
 			err = s.end(f)
 		} else {
 			err = f.seal(f.encoder.Flush)
+			s.countBuffer(f)
 		}
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package filesink
 
 import (
+	"container/list"
 	"context"
 	"fmt"
 	"time"
@@ -34,9 +35,14 @@ type openFile struct {
 	written int64
 	records int64
 	// err is the first error of Write.
-	err      error
-	opened   time.Time
-	lastUsed int64
+	err    error
+	opened time.Time
+	// number gives the order of creation.
+	number int64
+	// use is the file's place in fileSet.byUse. It is nil for dead letters.
+	use *list.Element
+	// buffered is the last result of the encoder's Buffered.
+	buffered int64
 }
 
 // countingWriter counts the bytes of staged data.

@@ -87,7 +87,7 @@ func (w *writer[T]) writeRun(folder []byte, records []T, times []int64) error {
 			n++
 		}
 		records, times = records[n:], times[n:]
-		if err := w.rollBySize(f); err != nil {
+		if err := w.afterEncode(f); err != nil {
 			return err
 		}
 	}
