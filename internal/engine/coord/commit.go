@@ -29,9 +29,8 @@ type sink struct {
 	busy      bool
 	// done is the checkpoint up to which commits have returned.
 	done int64
-	// sent and queued are the times at which the oldest checkpoint of the running call and of the next
-	// call completed. Each is zero if there is no such call.
-	sent, queued time.Time
+	// queued is the time at which the oldest checkpoint of the next call completed, or zero if there is no such call.
+	queued time.Time
 	// reported is when the log last named the sink for its slow commits.
 	reported time.Time
 }
@@ -67,7 +66,9 @@ func (d *driver) commitNext(op string, s *sink) {
 		return
 	}
 	s.busy = true
-	s.sent = s.queued
+	d.mu.Lock()
+	d.mu.uncommitted[op] = s.queued
+	d.mu.Unlock()
 	s.queued = time.Time{}
 	var shared atomic.Bool
 	ctx := jobcontext.With(health.WithProgress(d.ctx, &d.commitSteps), func(v *jobcontext.Values) {
@@ -83,7 +84,10 @@ func (d *driver) commitNext(op string, s *sink) {
 				d.step(CommitFailed{fmt.Errorf("commit sink %s up to checkpoint %d: %w", op, id, err)})
 				return
 			}
-			s.busy, s.done, s.sent = false, id, time.Time{}
+			s.busy, s.done = false, id
+			d.mu.Lock()
+			delete(d.mu.uncommitted, op)
+			d.mu.Unlock()
 			d.pool.confirm(op)
 			d.commitNext(op, s)
 			took := d.now() - began
@@ -136,6 +140,9 @@ func (d *driver) committed() {
 	upTo := d.wanted
 	for _, s := range d.sinks {
 		upTo = min(upTo, s.done)
+		if upTo <= d.core.committed {
+			return // Each sink's commit leads here, so a job with many sinks must not visit them all.
+		}
 	}
 	if upTo > d.core.committed {
 		d.step(CommittedUpTo{upTo})

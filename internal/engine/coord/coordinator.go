@@ -42,7 +42,9 @@ type Coordinator struct {
 		acks    []Ack
 		status  Status
 		targets map[int64]target
-		// uncommitted holds sink.sent by sink.
+		// core is nil before Run. The driver changes it only while it holds the lock, so that Status may read it.
+		core *Core
+		// uncommitted holds, for each sink whose commit is running, when its oldest checkpoint was completed.
 		uncommitted map[string]time.Time
 		// savepoints are the storages that savepoints are written to, by parent directory.
 		savepoints map[string]storage.Blobs
@@ -209,6 +211,7 @@ func (c *Coordinator) Status() Status {
 		status.Pending[i].Stages = maps.Clone(n.Stages)
 	}
 	status.Stop.Steps += c.commitSteps.Load()
+	status.Stop.WaitsFor = c.stopWaitsForLocked()
 	return status
 }
 

@@ -143,7 +143,7 @@ func (d *driver) waitForQueues() {
 
 // step passes an event to the core and performs the resulting actions. No action calls step.
 func (d *driver) step(ev Event) {
-	for _, a := range d.core.Step(d.now(), ev) {
+	for _, a := range d.stepCore(d.now(), ev) {
 		d.perform(a)
 	}
 	if d.core.openings.restoring == 0 {
@@ -155,6 +155,13 @@ func (d *driver) step(ev Event) {
 		d.steps++
 	}
 	d.updateStatus()
+}
+
+func (d *driver) stepCore(now int64, ev Event) []Action {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.core = d.core
+	return d.core.Step(now, ev)
 }
 
 // opening passes a task's report to the core, and the progress of the restore to a stop and to the job's health.
@@ -169,7 +176,8 @@ func (d *driver) opening(e Opening) {
 	}
 }
 
-// updateStatus publishes the status of the snapshots in progress.
+// updateStatus publishes the status of the snapshots in progress. It follows each acknowledgement and each commit, so
+// its cost must not depend on the number of tasks or sinks.
 func (d *driver) updateStatus() {
 	var pending []Notice
 	for _, p := range d.core.pending {
@@ -183,9 +191,6 @@ func (d *driver) updateStatus() {
 	d.mu.status.InProgress = len(d.core.pending)
 	d.mu.status.Pending = pending
 	d.mu.status.Stop = stop
-	for op, s := range d.sinks {
-		d.mu.uncommitted[op] = s.sent
-	}
 }
 
 func (d *driver) perform(action Action) {

@@ -25,21 +25,31 @@ type StopStatus struct {
 	Steps int64
 }
 
+// stopStatus omits WaitsFor.
 func (d *driver) stopStatus() StopStatus {
 	c := d.core
 	d.stopRequested = d.stopRequested || c.draining != nil || c.stop != nil && c.stop.barrier
-	held := slices.ContainsFunc(c.held, func(r Requested) bool { return r.Stop })
-	return StopStatus{
-		Requested: d.stopRequested || held, Draining: c.draining != nil, WaitsFor: d.stopWaitsFor(held), Steps: d.steps,
-	}
+	return StopStatus{Requested: d.stopRequested || c.holdsStop(), Draining: c.draining != nil, Steps: d.steps}
 }
 
-func (d *driver) stopWaitsFor(held bool) string {
-	c, s := d.core, d.core.stop
+func (c *Core) holdsStop() bool {
+	return slices.ContainsFunc(c.held, func(r Requested) bool { return r.Stop })
+}
+
+// stopWaitsForLocked returns StopStatus.WaitsFor. It visits all tasks, so it runs only when the status is read.
+func (c *Coordinator) stopWaitsForLocked() string {
+	if c.mu.core == nil {
+		return ""
+	}
+	return c.mu.core.stopWaitsFor(maps.Keys(c.mu.uncommitted))
+}
+
+func (c *Core) stopWaitsFor(committing iter.Seq[string]) string {
+	s := c.stop
 	switch {
 	case c.ended:
 		return ""
-	case held:
+	case c.holdsStop():
 		return "a failed region to restart"
 	case c.openings.restoring > 0 && (s != nil || c.draining != nil):
 		return "the restore of the state"
@@ -61,13 +71,10 @@ func (d *driver) stopWaitsFor(held bool) string {
 	case c.publishing != nil:
 		return fmt.Sprintf("the storage to write the metadata of snapshot %d", c.publishing.id)
 	case s != nil && s.phase == stopCommitting, c.cancel == cancelCommitting:
-		var sinks []string
-		for _, op := range sortedKeys(d.sinks) {
-			if d.sinks[op].busy {
-				sinks = append(sinks, op)
-			}
+		if sinks := slices.Sorted(committing); len(sinks) > 0 {
+			return "sink " + strings.Join(sinks, ", ") + " to commit"
 		}
-		return "sink " + strings.Join(sinks, ", ") + " to commit"
+		return "the sinks to commit"
 	}
 	return "the storage to record the end of the job"
 }
@@ -75,7 +82,7 @@ func (d *driver) stopWaitsFor(held bool) string {
 // DescribeTasks names tasks in a message, like "tasks count/0, count/1 and 6 more".
 func DescribeTasks(tasks []stage.TaskID) string { return describeTasks(slices.Values(tasks)) }
 
-// describeTasks sorts only the tasks that it names, because a stop calls it after each acknowledgement.
+// describeTasks sorts only the tasks that it names, because a stop calls it while it holds the coordinator's lock.
 func describeTasks(tasks iter.Seq[stage.TaskID]) string {
 	const shown = 4
 	var first []stage.TaskID
