@@ -48,7 +48,7 @@ func Measure(g *graph.Graph, m *snapshot.Metadata) Handover {
 	if from := m.Reprocess.PublishFrom; from != nil {
 		heldBefore = *from
 	}
-	sinks := sinksOf(g, m)
+	sinks := sinksOf(g, snapshot.NewIndex(m))
 	timed := slices.ContainsFunc(g.Nodes, hasEventTime)
 	h := ofAllSinks(sinks, heldBefore, timed)
 	if h.Exact {
@@ -65,10 +65,10 @@ func hasEventTime(n *graph.Node) bool {
 }
 
 // sinksOf describes the sinks that write results.
-func sinksOf(g *graph.Graph, m *snapshot.Metadata) (sinks []sinkResults) {
+func sinksOf(g *graph.Graph, m snapshot.Index) (sinks []sinkResults) {
 	upstreams := map[*graph.Node]upstream{}
 	for _, n := range g.Nodes {
-		op := operatorIn(m, n.ID)
+		op := m.Operator(n.ID)
 		up := upstreamOf(n, op, upstreams)
 		upstreams[n] = up
 		if !n.WritesResults() {
@@ -224,17 +224,10 @@ func upstreamOf(n *graph.Node, op *snapshot.Operator, known map[*graph.Node]upst
 	return up
 }
 
-func operatorIn(m *snapshot.Metadata, id string) *snapshot.Operator {
-	if i := slices.IndexFunc(m.Operators, func(op snapshot.Operator) bool { return op.ID == id }); i >= 0 {
-		return &m.Operators[i]
-	}
-	return &snapshot.Operator{}
-}
-
 // Restore returns the measurements with which each subtask of a sink resumes from the snapshot m.
 // keepWatermark is false if the job may now read records that are older than the stored watermarks.
-func Restore(sink *graph.Node, m *snapshot.Metadata, keepWatermark bool) *snapshot.Published {
-	op := operatorIn(m, sink.ID)
+func Restore(sink *graph.Node, m snapshot.Index, keepWatermark bool) *snapshot.Published {
+	op := m.Operator(sink.ID)
 	p, measured := op.Published()
 	if !measured && op.Kind == sink.Kind {
 		p.Newest = newestBound(sink, m, map[*graph.Node]bool{})
@@ -251,15 +244,16 @@ func Inherit(m, restored *snapshot.Metadata) {
 	if restored == nil {
 		return
 	}
+	now, before := snapshot.NewIndex(m), snapshot.NewIndex(restored)
 	newest := int64(none)
 	for _, op := range restored.Operators {
-		if p, ok := op.Published(); ok && op.Kind != graph.SetAsideKind && operatorIn(m, op.ID).ID == "" {
+		if p, ok := op.Published(); ok && op.Kind != graph.SetAsideKind && now.Operator(op.ID).ID == "" {
 			newest = max(newest, p.Newest)
 		}
 	}
 	for _, op := range m.Operators {
 		for i, s := range op.Subtasks {
-			if s.Published != nil && s.Published.Newest < newest && operatorIn(restored, op.ID).ID == "" {
+			if s.Published != nil && s.Published.Newest < newest && before.Operator(op.ID).ID == "" {
 				p := *s.Published
 				p.Newest, op.Subtasks[i].Published = newest, &p
 			}
@@ -270,7 +264,7 @@ func Inherit(m, restored *snapshot.Metadata) {
 // newestBound returns an upper bound of the event times that n had emitted, for a snapshot of an
 // earlier release. A source is assumed to emit no time in the future. The bound leaves out the
 // nodes in seen.
-func newestBound(n *graph.Node, m *snapshot.Metadata, seen map[*graph.Node]bool) int64 {
+func newestBound(n *graph.Node, m snapshot.Index, seen map[*graph.Node]bool) int64 {
 	bound := int64(none)
 	if seen[n] {
 		return bound
@@ -285,7 +279,7 @@ func newestBound(n *graph.Node, m *snapshot.Metadata, seen map[*graph.Node]bool)
 			bound = span.End - 1
 		}
 	case w != nil && w.Assigner.Spec().EventTime():
-		for _, s := range operatorIn(m, n.ID).Subtasks {
+		for _, s := range m.Operator(n.ID).Subtasks {
 			if s.Watermark != nil {
 				bound = max(bound, lastFired(w.Assigner, *s.Watermark))
 			}

@@ -34,7 +34,7 @@ func (r *Restored) findDecimalForm(g *graph.Graph) string {
 		}
 	}
 	resumes := slices.ContainsFunc(g.Nodes, func(n *graph.Node) bool { return n.Decimals != nil && r.ops[n.ID] != nil })
-	if resumes && precedesDigits(r.meta) {
+	if resumes && precedesDigits(r.meta.Metadata) {
 		return jobcontext.DecimalBase64
 	}
 	return jobcontext.DecimalDigits

@@ -10,7 +10,7 @@ import (
 )
 
 func TestUnreadableKeyedStateOfANewerRelease(t *testing.T) {
-	r := &Restored{meta: &snapshot.Metadata{Release: snapshot.Release + 1}}
+	r := &Restored{meta: snapshot.NewIndex(&snapshot.Metadata{Release: snapshot.Release + 1})}
 	for cause, fatal := range map[error]bool{snapshot.ErrMalformed: true, errors.New("a value cannot be converted"): false} {
 		err := r.explain(cause)
 		expect.Newer(t, err, cause.Error())

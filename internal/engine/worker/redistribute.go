@@ -42,7 +42,8 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
 	r.restoreExpiry(n, op, out)
-	if r.ShareFiles && len(op.Subtasks) == parallelism && len(op.States) == r.storedStateCount(n.ID) {
+	keepsAllStates := len(op.States) == len(r.meta.Operator(n.ID).States)
+	if r.ShareFiles && len(op.Subtasks) == parallelism && keepsAllStates {
 		out.Chain = &op.Subtasks[subtask]
 	}
 	out.Keyed = keyed.read
@@ -59,17 +60,6 @@ func keepsInput(op *snapshot.Operator, parallelism int) bool {
 func reassignsSplits(n *graph.Node) bool {
 	b, ok := n.Body.(stage.SourceFactory)
 	return ok && b.ReassignSplits()
-}
-
-// storedStateCount returns the number of keyed states that the snapshot holds for an operator,
-// including states that the job drops.
-func (r *Restored) storedStateCount(operator string) int {
-	for i := range r.meta.Operators {
-		if r.meta.Operators[i].ID == operator {
-			return len(r.meta.Operators[i].States)
-		}
-	}
-	return 0
 }
 
 // splitsFor returns the stored splits of a subtask. If the parallelism is unchanged, each subtask

@@ -26,7 +26,9 @@ type Restored struct {
 	// JSONForm is the form in which the job continues.
 	JSONForm snapshot.JSONForm
 
-	meta *snapshot.Metadata
+	meta snapshot.Index
+	// hasRevisions and setsAside are true if any stored operator has a revision, or holds records that were set aside.
+	hasRevisions, setsAside bool
 	// ops are the stored operators by ID, without the states that are dropped.
 	ops map[string]*snapshot.Operator
 	// sourcesKnown is false if the job has a source that is not in the snapshot.
@@ -46,6 +48,8 @@ type Restored struct {
 	dropped []string
 	// tables has a step for each operator of the job.
 	tables map[string]*tableStep
+	// reloads holds the result of Reloads for each source.
+	reloads map[*graph.Node][]string
 	// decimalForm is the result of DecimalForm.
 	decimalForm string
 	time        restoredTime
@@ -78,7 +82,8 @@ func (o RestoreOptions) NoteProvisional() {
 // nil only if the snapshot uses another key hash.
 func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Restored, error) {
 	drop := o.AllowNonRestoredState
-	r := &Restored{meta: m, ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
+	r := &Restored{ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
+	r.meta = snapshot.NewIndex(m)
 	r.lists = &listShares{byOperator: map[string][][]snapshot.ListShare{}}
 	r.atLeastOnce = o.AtLeastOnce
 	r.NoteProvisional = o.NoteProvisional
@@ -103,6 +108,8 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		if isRemovedSource(stored, n) {
 			r.sourceRemoved = true
 		}
+		r.hasRevisions = r.hasRevisions || stored.Revision != ""
+		r.setsAside = r.setsAside || stored.Kind == graph.SetAsideKind
 		op, err := r.claim(stored, n, drop)
 		errs = append(errs, err)
 		if op != nil {

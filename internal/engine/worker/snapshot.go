@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"runtime/pprof"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/killpoint"
@@ -69,8 +68,12 @@ func (s *Subtask) writeAndReport(b *stage.Barrier, parts []stage.Part, took time
 func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, parts []stage.Part) (coord.Ack, error) {
 	ack := coord.Ack{Task: t, ID: b.ID}
 	defer release(parts)
+	nodes := make(map[string]*graph.Node, len(s.stage.Nodes))
+	for _, n := range s.stage.Nodes {
+		nodes[n.ID] = n
+	}
 	for _, p := range parts {
-		ack.Operators = append(ack.Operators, s.operator(t, b, p))
+		ack.Operators = append(ack.Operators, s.operator(t, b, nodes[p.Operator], p))
 	}
 	local := s.beginCopy(b) // Also without keyed state, so that the checkpoint replaces the restored files.
 	defer local.Close()
@@ -238,8 +241,7 @@ func keyedGroups(parts []stage.Part) (keygroup.Range, bool) {
 }
 
 // operator converts a part to its entry in the snapshot's metadata.
-func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snapshot.Operator {
-	node := s.stage.Nodes[slices.IndexFunc(s.stage.Nodes, func(n *graph.Node) bool { return n.ID == p.Operator })]
+func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, node *graph.Node, p stage.Part) snapshot.Operator {
 	op := snapshot.Operator{
 		ID: p.Operator, Kind: node.Kind, Revision: node.Revision, Parallelism: s.stage.Parallelism,
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,

@@ -50,7 +50,7 @@ type tableStep struct {
 
 // planTables sets r.tables. The nodes of a graph follow their inputs.
 func (r *Restored) planTables(g *graph.Graph) {
-	r.tables = map[string]*tableStep{}
+	r.tables, r.reloads = map[string]*tableStep{}, map[*graph.Node][]string{}
 	for _, n := range g.Nodes {
 		r.tables[n.ID] = r.newTableStep(n)
 		r.tables[n.ID].judge(r.ops[n.ID])
@@ -64,6 +64,9 @@ func (r *Restored) planTables(g *graph.Graph) {
 		if r.tables[n.ID].Reloads {
 			source := &r.tables[n.Sources()[0].ID].plan
 			source.Repeating, source.AwaitsReload = true, true
+			for _, s := range n.Sources() {
+				r.reloads[s] = append(r.reloads[s], n.Storage.Reloadable)
+			}
 		}
 	}
 	for _, n := range slices.Backward(g.Nodes) {
@@ -107,11 +110,10 @@ func (r *Restored) storedTable(n *graph.Node, op *snapshot.Operator) (t snapshot
 		}
 	}
 	// A release with revisions computes its tables from such rows at each deployment, on which its programs rely.
-	hasRevisions := slices.ContainsFunc(r.meta.Operators, func(op snapshot.Operator) bool { return op.Revision != "" })
-	if lacksZones(n, op) && !hasRevisions && t.Loss.Cause == "" {
+	if lacksZones(n, op) && !r.hasRevisions && t.Loss.Cause == "" {
 		t.Loss.Cause = "times were stored without their zones"
 	}
-	if slices.ContainsFunc(r.meta.Operators, func(op snapshot.Operator) bool { return op.Kind == graph.SetAsideKind }) {
+	if r.setsAside {
 		t.SetAside = snapshot.UnknownSetAside
 	}
 	return t

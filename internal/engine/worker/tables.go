@@ -29,12 +29,7 @@ func (r *Restored) Reloads(source *graph.Node) (tables []string) {
 	if r == nil {
 		return nil
 	}
-	for _, s := range r.tables {
-		if s.Reloads && slices.Contains(s.node.Sources(), source) {
-			tables = append(tables, s.node.Storage.Reloadable)
-		}
-	}
-	return tables
+	return r.reloads[source]
 }
 
 // isNew reports whether the snapshot lacks the state of an operator.

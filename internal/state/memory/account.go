@@ -33,7 +33,10 @@ func (p *Pool) OpenAccount(operator, name string) *Account {
 	a := &Account{operator: operator, name: name}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.accounts = append(p.accounts, a)
+	if p.accounts == nil {
+		p.accounts = map[*Account]struct{}{}
+	}
+	p.accounts[a] = struct{}{}
 	return a
 }
 
@@ -41,9 +44,7 @@ func (p *Pool) OpenAccount(operator, name string) *Account {
 func (p *Pool) CloseAccount(a *Account) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.Index(p.accounts, a); i >= 0 {
-		p.accounts = slices.Delete(p.accounts, i, i+1)
-	}
+	delete(p.accounts, a)
 }
 
 // Usage describes a pool at one moment, in bytes.
@@ -63,7 +64,7 @@ func (p *Pool) Usage() Usage {
 	defer p.mu.Unlock()
 	u := Usage{p.budget, p.inUse, p.inUse, map[string]int64{}}
 	tables, filled := map[string]int64{}, map[string]int64{}
-	for _, a := range p.accounts {
+	for a := range p.accounts {
 		u.ByOperator[a.operator] += a.bytes.Load()
 		tables[a.operator] += a.tables.Load()
 		filled[a.operator] += a.filled.Load()
@@ -85,7 +86,7 @@ func (p *Pool) Usage() Usage {
 func (p *Pool) largest() string {
 	const few = 5
 	sums := map[string]int64{}
-	for _, a := range p.accounts {
+	for a := range p.accounts {
 		sums[a.name] += a.bytes.Load()
 	}
 	names := make([]string, 0, len(sums))

@@ -45,7 +45,7 @@ type Pool struct {
 	carved   int64
 	inUse    int64
 	closed   bool
-	accounts []*Account
+	accounts map[*Account]struct{}
 	trim     delayedTrim
 }
 

@@ -74,6 +74,29 @@ type Metadata struct {
 // HasProgress reports whether the job has taken any snapshot other than an early checkpoint. m may be nil.
 func (m *Metadata) HasProgress() bool { return m != nil && !m.OnlyEarly }
 
+// Index finds the operators of a snapshot by their IDs. It is valid until the list of operators changes.
+type Index struct {
+	*Metadata
+	byID map[string]*Operator
+}
+
+// NewIndex returns the index of m.
+func NewIndex(m *Metadata) Index {
+	x := Index{m, make(map[string]*Operator, len(m.Operators))}
+	for i := range m.Operators {
+		x.byID[m.Operators[i].ID] = &m.Operators[i]
+	}
+	return x
+}
+
+// Operator returns the operator with an ID, or an empty one if there is none.
+func (x Index) Operator(id string) *Operator {
+	if op := x.byID[id]; op != nil {
+		return op
+	}
+	return &Operator{}
+}
+
 // Outside locates a byte field whose content is stored in a file next to _metadata.
 type Outside struct {
 	// Field is the JSON pointer (RFC 6901) to the field, which is empty.
