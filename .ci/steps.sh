@@ -273,6 +273,12 @@ step_large_state() {
   go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256
 }
 
+# Runs the test of scale with a counter in each block of Weir, so that it also finds scans that allocate nothing. A scan
+# by slices.Contains or slices.Index runs no statement of Weir, so that package is counted too.
+step_scale() {
+  go test -count=1 -timeout 20m -covermode=count -coverpkg=github.com/weirstream/weir/...,slices ./internal/tests/scale
+}
+
 # Runs the PostgreSQL tests on a real server, and a short kill matrix for PostgreSQL, local files and S3.
 step_sinks() {
   prepare_sinks build_short_kill_matrix

@@ -22,6 +22,7 @@
 //   - randomjobs: random graphs of operators against their models, through random lives.
 //   - reasons: the balance of each operator, and the warnings of a job without results.
 //   - replace: the handover to a rebuilt job, and dry runs.
+//   - scale: the cost of a job with many partitions, files, operators or callers against that of a job with few.
 //   - shortruns: the files of jobs that are restarted often, also with added states.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
