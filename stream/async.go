@@ -41,10 +41,10 @@ func AsyncMap[A, B any](s Stream[A], id string, f func(ctx context.Context, v A)
 // AsyncTimeout. The calls and the results of a key keep their order across a restore at any
 // parallelism; a restore repeats the calls whose outcomes have not been emitted, in their order.
 //
-// The options are those of AsyncMap, and AsyncRetryLater, with which a failing key holds up no
-// other. With AsyncUnordered, a result can overtake only the results of other keys. A KeyedAsyncMap
-// restores the snapshot of an AsyncMap with the same id. The stored form of a record must contain
-// its key.
+// The options are those of AsyncMap, and AsyncRetryLater and AsyncFailExpired, with which a failing
+// key holds up no other. With AsyncUnordered, a result can overtake only the results of other keys.
+// A KeyedAsyncMap restores the snapshot of an AsyncMap with the same id. The stored form of a record
+// must contain its key.
 func KeyedAsyncMap[K comparable, A, B any](s Keyed[K, A], id string, f func(ctx context.Context, v A) (B, error), opts ...Option) Stream[B] {
 	return Stream[B](async.Add(begin(id, "async-map", opts, s.input()), f))
 }
@@ -90,10 +90,10 @@ func (r AsyncRetry) declared() declare.Option {
 // backend.
 //
 // within is the time for a record, from its arrival at the operator and including downtime. Each
-// record gets at least one call. When its time is over, it fails with ErrAsyncTimeout. That error
-// wraps the last error of the function, or a copy of it, with which errors.Is works but errors.As
-// does not. A subtask applies back-pressure while maxWaiting of its records wait. The records that
-// it has begun by then, at most twice AsyncLimit, can still join them.
+// record gets at least one call, except with AsyncFailExpired. When its time is over, it fails with
+// ErrAsyncTimeout. That error wraps the last error of the function, or a copy of it, with which
+// errors.Is works but errors.As does not. A subtask applies back-pressure while maxWaiting of its
+// records wait. The records that it has begun by then, at most twice AsyncLimit, can still join them.
 //
 // The option changes the other options:
 //
@@ -102,16 +102,34 @@ func (r AsyncRetry) declared() declare.Option {
 //   - AsyncRetry is optional. It supplies Delay, MaxDelay and If, and Attempts limits the calls only
 //     if it is not zero. The count of attempts continues after a restore.
 //   - No record occupies a slot of AsyncLimit between its calls. Retries take at most a tenth of
-//     the slots, and at least one.
+//     the slots, and at least one. If they have several slots, the keys whose last call has timed
+//     out leave a fifth of those, and at least one, to other keys.
 //
 // A waiting record does not hold back event time, so a job is refused if a later operator needs
 // event time. Move that operator before the call, or assign the time of the call with
 // AssignEventTime. A stop keeps the waiting records. A drain and the end of the input wait for their
-// outcomes. A job can gain the option at any restore, and can drop it if no record waits.
+// outcomes. A job can gain the option at any restore, and can drop it if no record waits. A shorter
+// time or delay also applies to the restored records.
 func AsyncRetryLater(within time.Duration, maxWaiting int) Option {
 	later := async.Later{Within: within, MaxWaiting: maxWaiting}
 	return option{Name: "AsyncRetryLater", Owners: "KeyedAsyncMap", Value: later}
 }
+
+// AsyncFailExpired lets the records of a hanging key fail without a call. While the last call of a
+// key has exceeded AsyncTimeout, all its records whose time of AsyncRetryLater is over fail at the
+// key's next retry, in their order. The first record that has time left gets the call. After any
+// other outcome of a call, expired records get a call again. A restore keeps that outcome.
+//
+// By default each record gets at least one call, so a key that hangs permanently loses only one
+// record in each AsyncTimeout. If it receives more, its records reach the limit of AsyncRetryLater
+// and hold up all keys.
+//
+// The error of a record without a call names this option, and wraps ErrAsyncTimeout and a copy of
+// the key's last error. Its AsyncFailure has 0 Attempts.
+//
+// Without AsyncRetryLater, the option is a build error. If a failure would fail the job, as without
+// AsyncFailuresTo, the option has no effect, and the job warns. It may change at any restore.
+func AsyncFailExpired() Option { return option{Name: "AsyncFailExpired", Owners: "KeyedAsyncMap"} }
 
 // AsyncFailure is a record for which the function of an AsyncMap has produced no result.
 type AsyncFailure[T any] struct {
@@ -119,7 +137,8 @@ type AsyncFailure[T any] struct {
 	// Err is the error of the last attempt, or an error that wraps ErrAsyncTimeout.
 	Err error
 	// Attempts is the number of calls for the record since the job was last restored. With
-	// AsyncRetryLater it includes the earlier calls that the snapshot has counted.
+	// AsyncRetryLater it includes the earlier calls that the snapshot has counted. It can be 0 with
+	// AsyncFailExpired.
 	Attempts int
 	// ErrText is the message of Err, as in Failure.
 	ErrText string `json:",omitempty"`

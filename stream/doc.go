@@ -32,7 +32,7 @@
 // Call a service:
 //
 //   - [AsyncMap], [KeyedAsyncMap]: [AsyncLimit], [AsyncTimeout], [AsyncRetry], [AsyncUnordered],
-//     [AsyncFailuresTo], [AsyncRetryLater].
+//     [AsyncFailuresTo], [AsyncRetryLater], [AsyncFailExpired].
 //
 // Keep a running result for each key:
 //

@@ -58,6 +58,7 @@ func build(job *stream.Job, servers client) {
 		stream.AsyncTimeout(5*time.Second),
 		stream.AsyncRetry{MaxDelay: time.Minute, If: func(err error) bool { return !errors.Is(err, errRefused) }},
 		stream.AsyncRetryLater(retryFor, maxWaiting),
+		stream.AsyncFailExpired(), // Otherwise a server that hangs permanently would reach maxWaiting.
 		stream.AsyncFailuresTo(failed))
 	dead := stream.Map(stream.SideOutput(delivered, failed), deadLetter)
 

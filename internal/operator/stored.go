@@ -1,11 +1,13 @@
 package operator
 
 import (
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
 )
 
 // This file gives an operator the values of a state in the encoding of snapshots.
@@ -13,6 +15,17 @@ import (
 // Field returns the field of a declared state. The operator must have been opened.
 func (k *Keyed) Field(state string) *entry.Field {
 	return k.states.fields[slices.IndexFunc(k.states.fields, func(f *entry.Field) bool { return f.Name == state })]
+}
+
+// PeekTimer returns the earliest timer of an item's key in a declared domain, or math.MaxInt64 if the key has none. Like
+// EachStored, it caches no entry and marks none as changed.
+func (k *Keyed) PeekTimer(item liveread.Item, domain entry.Domain) (at int64, err error) {
+	field := len(k.states.fields) + slices.Index(k.states.timers, domain) // See States.layout.
+	pieces, err := k.store.peek(item, field)
+	if err != nil || len(pieces) == 0 {
+		return math.MaxInt64, err
+	}
+	return heap.EarliestTimer(pieces[0]), nil
 }
 
 // EachEntry is EachStored for a store without a tier. It passes the entries, which visit must not change.

@@ -105,6 +105,9 @@ func (f *facts) losesEventTime() bool {
 
 // describeBottleneck returns a finding without a level, whose summary lacks its first words.
 func (f *facts) describeBottleneck(b bottleneck) rest.Finding {
+	if x, found := f.slowCalls(b); found {
+		return x
+	}
 	s := b.stage
 	x := rest.Finding{
 		Rule: "bottleneck", Operator: s.ID, Subtask: &b.subtask,

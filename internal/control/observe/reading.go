@@ -55,6 +55,8 @@ type taskReading struct {
 	// If working is true, the task was running the operator at this position of its chain.
 	working  bool
 	operator int32
+	// callAge is Metrics.CallAge of the first operator.
+	callAge time.Duration
 }
 
 func read(s State, now time.Time) *reading {
@@ -79,7 +81,7 @@ func read(s State, now time.Time) *reading {
 			u := s.Utilization[stage.TaskID{Stage: st.ID, Subtask: i}]
 			t := taskReading{
 				busy: u.Busy, backPressured: u.BackPressured, working: u.Working, operator: u.Operator,
-				records: m.RecordsIn.Load(), queued: u.Queued, watermark: m.Watermark.Load(),
+				records: m.RecordsIn.Load(), queued: u.Queued, watermark: m.Watermark.Load(), callAge: m.CallAge(now),
 			}
 			if st.Head().Role == graph.Source {
 				t.records = m.RecordsOut.Load()

@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -28,6 +29,9 @@ type Metrics struct {
 	Slowest atomic.Pointer[SlowestSplit]
 	// Waiting is nil unless the operator is Postponing.
 	Waiting atomic.Pointer[WaitingRecords]
+	// OldestCall is the wall clock in ms at the start of the oldest call that can hold up the input of an Asynchronous
+	// operator. It is 0 without such a call.
+	OldestCall atomic.Int64
 	// Search is nil unless the operator is a join. It means nothing once PairsCounter is above zero.
 	Search atomic.Pointer[PartnerSearch]
 	// Function has the gauges and histograms of the user's function.
@@ -65,6 +69,15 @@ func (m *Metrics) Successor() *Metrics {
 	defer m.mu.Unlock()
 	next.taps = maps.Clone(m.taps)
 	return next
+}
+
+// CallAge returns how long the call of OldestCall has run, or 0 without such a call.
+func (m *Metrics) CallAge(now time.Time) time.Duration {
+	start := m.OldestCall.Load()
+	if start == 0 {
+		return 0
+	}
+	return max(now.Sub(time.UnixMilli(start)), 0)
 }
 
 // TapID identifies an edge that leaves an operator, by the consumer and the index of its input.

@@ -59,6 +59,8 @@ type operatorProgress struct {
 	Function                 stage.FunctionValues  `json:",omitzero"`
 	Taps                     []tapCount            `json:",omitzero"`
 	Search                   *stage.PartnerSearch  `json:",omitzero"`
+	// CallAge is not a time, because the delay of the report would add to the age of a short call.
+	CallAge time.Duration `json:",omitzero"`
 	// Reasons are those of the whole process, and zero except in one of its subtasks.
 	Reasons health.Counts `json:",omitzero"`
 	// Memory is nil for an operator without keyed state.
@@ -83,6 +85,7 @@ func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgre
 	}
 	p.Waiting = m.Waiting.Load()
 	p.Search = m.Search.Load()
+	p.CallAge = m.CallAge(time.Now())
 	m.Each(func(name string, value int64) { p.Counters[name] = value })
 	for id, value := range m.Gauges() {
 		p.Gauges = append(p.Gauges, gaugeValue{id, value})
@@ -110,6 +113,9 @@ func (p operatorProgress) metrics() *stage.Metrics {
 	m.Slowest.Store(p.Slowest)
 	m.Waiting.Store(p.Waiting)
 	m.Search.Store(p.Search)
+	if p.CallAge > 0 {
+		m.OldestCall.Store(time.Now().Add(-p.CallAge).UnixMilli())
+	}
 	for name, value := range p.Counters {
 		m.Counter(name).Store(value)
 	}

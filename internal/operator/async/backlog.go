@@ -31,7 +31,8 @@ type position struct{ Seq, Arrived, EventTime int64 }
 type extent struct{ Records, Next, Since int64 }
 
 // lastFailure is the last failed call of a key. Attempts counts the calls for the first record of the backlog, and is 0
-// if the call was for an earlier record. Error and Causes are the fields of an errorcopy.Error.
+// if the call was for an earlier record. Error and Causes are the fields of an errorcopy.Error. Causes is empty if the
+// service has answered a later call.
 type lastFailure struct {
 	Attempts int64
 	Error    string
@@ -54,10 +55,17 @@ func newLastFailure(attempts int, err error) lastFailure {
 		causes := slices.DeleteFunc(copied.Causes, unfit)
 		f.Causes = causes[max(len(causes)-maxCauses, 0):]
 	}
+	if errors.Is(err, ErrTimeout) && !f.timedOut() { // The bounds have removed that cause.
+		timeout, _ := errorcopy.Of(ErrTimeout)
+		f.Causes = append(timeout.Causes, f.Causes[min(len(f.Causes), 1):]...)
+	}
 	return f
 }
 
 func (f lastFailure) err() error { return &errorcopy.Error{Message: f.Error, Causes: f.Causes} }
+
+// timedOut reports whether the last call of the key has timed out.
+func (f lastFailure) timedOut() bool { return errors.Is(f.err(), ErrTimeout) }
 
 // backlog holds the waiting records of all keys of a subtask. Unless a method takes a Key, it applies to the current
 // key. A key has an extent, a failure and one timer exactly while it has records.
@@ -89,8 +97,9 @@ func (b *backlog) declare(kit *operator.Keyed, s *spec, r *state.Registry) {
 	state.ProcessingTimers(r)
 }
 
-// countRestored derives the figures from the restored state. It reads no record.
-func (b *backlog) countRestored() error {
+// countRestored derives the figures from the restored state, and calls visit with each key and the arrival of its first
+// record. It reads no record.
+func (b *backlog) countRestored(visit func(key Key, since int64) error) error {
 	field := b.kit.Field(extentState)
 	return b.kit.EachStored(field, func(key erased.Ref, hash uint32, value []byte) error {
 		decoded, err := field.Decode([][]byte{value})
@@ -100,8 +109,9 @@ func (b *backlog) countRestored() error {
 		e := decoded.(extent)
 		b.keys++
 		b.records += e.Records
-		b.oldest.add(b.keyOf(key, hash), e.Since)
-		return nil
+		restored := b.keyOf(key, hash)
+		b.oldest.add(restored, e.Since)
+		return visit(restored, e.Since)
 	})
 }
 
@@ -203,14 +213,23 @@ func (b *backlog) noteFailure(key Key, attempts int, cause error) error {
 	return b.failure.Set(f)
 }
 
-// resetAttempts notes that the first record has had no call.
-func (b *backlog) resetAttempts() error {
+// resetAttempts notes that the first record has had no call, and returns the last failure.
+func (b *backlog) resetAttempts() (lastFailure, error) {
 	f, err := b.failure.Get()
 	if err != nil || f.Attempts == 0 {
-		return err
+		return f, err
 	}
 	f.Attempts = 0
-	return b.failure.Set(f)
+	return f, b.failure.Set(f)
+}
+
+// noteAnswer notes that the service has answered the call for the previous record.
+func (b *backlog) noteAnswer() error {
+	f, err := b.failure.Get()
+	if noted := f.Attempts == 0 && len(f.Causes) == 0; err != nil || noted {
+		return err
+	}
+	return b.failure.Set(lastFailure{Error: f.Error})
 }
 
 // setTimer replaces the timer.
@@ -225,21 +244,49 @@ func (b *backlog) deleteTimer() {
 	}
 }
 
-// oldestFailure returns the arrival of the oldest record, and the last error of its key. No key may be current, and a
-// record must wait.
-func (b *backlog) oldestFailure() (since int64, cause string, err error) {
+// oldestFailure returns the arrival of the oldest record, its key as text, and the last error of that key. If the key is
+// not known, name is nil. No key may be current, and a record must wait.
+func (b *backlog) oldestFailure() (since int64, name *string, cause string, err error) {
 	since, key := b.oldest.first()
 	if key == nil {
-		return since, b.lastError, nil
+		return since, nil, b.lastError, nil
 	}
-	if err := b.decode(*key); err != nil {
-		return 0, "", err
+	item, err := b.itemOf(*key)
+	if err != nil {
+		return 0, nil, "", err
+	}
+	name = new(printable.Value(item.Key))
+	f, err := b.storedFailure(*key)
+	return since, name, f.Error, err
+}
+
+// storedFailure returns the last failure of a key, without marking the key as changed. No key may be current.
+func (b *backlog) storedFailure(key Key) (lastFailure, error) {
+	item, err := b.itemOf(key)
+	if err != nil {
+		return lastFailure{}, err
+	}
+	item.State = failureState
+	stored, err := b.kit.Peek(item)
+	f, _ := stored.(lastFailure)
+	return f, err
+}
+
+// storedTimer is storedFailure for the time of the timer.
+func (b *backlog) storedTimer(key Key) (at int64, err error) {
+	item, err := b.itemOf(key)
+	if err != nil {
+		return 0, err
+	}
+	return b.kit.PeekTimer(item, entry.ProcessingTime)
+}
+
+// itemOf returns a read of a key, without a limit on its memory. It is valid until the next key is encoded or decoded.
+func (b *backlog) itemOf(key Key) (liveread.Item, error) {
+	if err := b.decode(key); err != nil {
+		return liveread.Item{}, err
 	}
 	keys := b.kit.Keys()
 	admit := func(int) error { return nil }
-	stored, err := b.kit.Peek(liveread.Item{
-		State: failureState, Key: keys.Value(keys.At(b.one.Keys, 0)), Hash: key.Hash, Admit: admit, Charge: admit,
-	})
-	f, _ := stored.(lastFailure)
-	return since, f.Error, err
+	return liveread.Item{Key: keys.Value(keys.At(b.one.Keys, 0)), Hash: key.Hash, Admit: admit, Charge: admit}, nil
 }

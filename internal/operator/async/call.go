@@ -29,8 +29,9 @@ type Outcome struct {
 // call is a record in the queue.
 type call struct {
 	record Record
-	// deadline is the scheduler's time of the timeout. It is set before the goroutine starts.
-	deadline time.Duration
+	// started and deadline are the scheduler's times of the start and of the timeout. They are set before the goroutine
+	// starts.
+	started, deadline time.Duration
 
 	// Only the stage's goroutine uses these fields.
 	segment *segment
@@ -47,6 +48,8 @@ type call struct {
 	// With Config.Later, postponed is true if the record must wait for another call. The key is free once the function
 	// has returned and the queue has handled the outcome.
 	postponed, returned, handled bool
+	// With Config.Later, cause is the error of the call itself. The outcome also times out if the record's time is over.
+	cause error
 
 	mu       sync.Mutex
 	resolved bool

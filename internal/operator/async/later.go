@@ -1,6 +1,7 @@
 package async
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -13,14 +14,17 @@ type Later struct {
 	MaxWaiting int
 	// attempts is Retry.Attempts, or 0 for no limit.
 	attempts int
+	// failExpired is true with stream.AsyncFailExpired.
+	failExpired bool
 }
 
 const (
-	// Retries take at most one in retryShare slots.
-	retryShare = 10
 	// A key keeps a timer during its calls, so that each snapshot has one for it. That timer is set again and again,
 	// recheckMillis ahead, which is thus the longest wait of such a key after a restore.
 	recheckMillis = 1000
+	// queuedRecheckMillis is recheckMillis for a key in the queue of retrySlots. It is longer, because there can be many
+	// such keys, and each new timer is a change of the state.
+	queuedRecheckMillis = 60_000
 )
 
 // waitingRecord describes the first record of a backlog while it has a call.
@@ -29,9 +33,10 @@ type waitingRecord struct {
 	// attempts counts its earlier calls.
 	attempts int
 	// due is the time of the timer that has led to this call, directly or through the calls for earlier records.
-	due int64
-	// retry is true if the call counts toward the share of retries. That is so if a timer has caused it.
-	retry bool
+	due  int64
+	slot slotKind
+	// skipped is true if the record fails without this call, because its time is over.
+	skipped bool
 }
 
 // laterCalls is the part of a Queue that moves records to the backlog of their key, and calls the function for them.
@@ -47,8 +52,8 @@ type laterCalls struct {
 	// ready are the calls for waiting records that need a slot. They take turns with the input.
 	ready     callFIFO
 	inputTurn bool
-	// retries counts the calls with waitingRecord.retry whose key is not free.
-	retries int
+	// slots counts the calls for waiting records until their key is free.
+	slots retrySlots
 	// finished are the calls whose outcome has to be handled. Unlike the results of other queues, they do not wait for
 	// a fence, or one hanging call would hold up all keys. No later operator needs event time.
 	finished callFIFO
@@ -67,9 +72,6 @@ func (l *laterCalls) now() int64 {
 
 // full reports whether so many records wait that the input must stop.
 func (l *laterCalls) full() bool { return l.backlog.records >= int64(l.options.MaxWaiting) }
-
-// freeRetries returns the number of retries that may begin.
-func (l *laterCalls) freeRetries() int { return max(l.config.Limit/retryShare, 1) - l.retries }
 
 func (l *laterCalls) expiry(arrived int64) int64 { return arrived + l.options.Within.Milliseconds() }
 
@@ -132,43 +134,87 @@ func (l *laterCalls) store(c *call) error {
 	return nil
 }
 
-// onTimer retries the first record of the current key, or fails it if its time is over.
+// onTimer begins the turn of the current key, unless the key has a call or must wait for a slot.
 func (l *laterCalls) onTimer(key Key, at int64) error {
-	now := l.now()
-	l.backlog.setTimer(max(now, at) + recheckMillis)
+	now := max(l.now(), at)
 	if l.keys.last[key] != nil {
+		l.backlog.setTimer(now + recheckMillis)
 		return nil
-	}
-	record, first, err := l.backlog.first()
-	if err != nil {
-		return err
 	}
 	last, err := l.backlog.failure.Get()
 	if err != nil {
 		return err
 	}
-	attempts := int(last.Attempts)
-	c := l.take(key, record, &waitingRecord{position: first, attempts: attempts, due: at, retry: true})
-	expiry := l.expiry(first.Arrived)
-	if attempts > 0 && now >= expiry && expiry >= l.lastChanceBefore {
-		c.returned, c.outcome = true, Outcome{l.expiredError(last.err()), attempts}
-		l.finished.push(c)
-		return l.checkOutcome(c)
+	k := dueKey{key, at}
+	if !last.timedOut() {
+		return l.beginTurn(k, retrySlot, last)
 	}
-	if attempts > 0 {
+	if !l.slots.queued[key] && l.slots.admit(k) {
+		return l.beginTurn(k, hangingSlot, last)
+	}
+	l.backlog.setTimer(now + queuedRecheckMillis)
+	return nil
+}
+
+// serveQueue begins the turns of the hanging keys for which slots have become free. No key may be current.
+func (l *laterCalls) serveQueue() error {
+	for l.slots.canDequeue() {
+		k := l.slots.dequeue()
+		err := l.backlog.with(k.Key, func() error {
+			last, err := l.backlog.failure.Get()
+			if err != nil {
+				return err
+			}
+			return l.beginTurn(k, hangingSlot, last)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginTurn gives a slot to the current key. The turn lasts until the key has had a call, or has no record left.
+func (l *laterCalls) beginTurn(k dueKey, slot slotKind, last lastFailure) error {
+	l.backlog.setTimer(max(l.now(), k.due) + recheckMillis)
+	record, first, err := l.backlog.first()
+	if err != nil {
+		return err
+	}
+	w := &waitingRecord{position: first, attempts: int(last.Attempts), due: k.due, slot: slot}
+	return l.callOrSkip(l.take(k.Key, record, w), last)
+}
+
+// callOrSkip prepares the call for a waiting record, or fails the record if it gets no further call.
+func (l *laterCalls) callOrSkip(c *call, last lastFailure) error {
+	w := c.waiting
+	expiry := l.expiry(w.Arrived)
+	expired := l.now() >= expiry && expiry >= l.lastChanceBefore
+	switch {
+	case expired && w.attempts > 0:
+		return l.skip(c, l.expiredError(last.err()))
+	case expired && w.slot == hangingSlot && l.options.failExpired:
+		return l.skip(c, l.uncalledError(last.err()))
+	case w.attempts > 0:
 		l.monitor.retried(last.err())
 	}
 	l.ready.push(c)
 	return nil
 }
 
+// skip fails a waiting record instead of calling the function.
+func (l *laterCalls) skip(c *call, err error) error {
+	c.waiting.skipped = true
+	c.returned, c.outcome = true, Outcome{err, c.waiting.attempts}
+	l.finished.push(c)
+	return l.checkOutcome(c)
+}
+
 // take returns the call for the first record of a backlog. The key must be free.
 func (l *laterCalls) take(key Key, r Record, w *waitingRecord) *call {
 	c := &call{record: r, key: key, waiting: w}
 	l.keys.admit(c)
-	if w.retry {
-		l.retries++
-	}
+	l.slots.count(w.slot, 1)
 	return c
 }
 
@@ -176,10 +222,16 @@ func (l *laterCalls) expiredError(last error) error {
 	return fmt.Errorf("%w: no attempt has succeeded within %v; last error: %w", ErrTimeout, l.options.Within, last)
 }
 
+func (l *laterCalls) uncalledError(last error) error {
+	return fmt.Errorf("%w: the record has waited for %v, and stream.AsyncFailExpired fails it without a call; "+
+		"last error of its key: %w", ErrTimeout, l.options.Within, last)
+}
+
 // finish decides whether the record of a resolved call has its outcome, or waits for another call.
 func (l *laterCalls) finish(c *call) {
 	l.finished.push(c)
 	o := &c.outcome
+	c.cause = o.Err
 	if c.waiting != nil {
 		o.Attempts += c.waiting.attempts
 	}
@@ -206,8 +258,8 @@ func (l *laterCalls) freeKey(c *call) {
 		return
 	}
 	l.keys.returned(c)
-	if c.waiting != nil && c.waiting.retry {
-		l.retries--
+	if c.waiting != nil {
+		l.slots.count(c.waiting.slot, -1)
 	}
 }
 
@@ -225,29 +277,54 @@ func (l *laterCalls) handle(c *call) error {
 		defer l.freeKey(c)
 		return l.backlog.with(c.key, func() error { return l.postpone(c) })
 	}
-	l.freeKey(c)
 	l.out.Deliver(c.record, c.outcome)
-	if c.waiting == nil {
-		l.remove(c)
+	if c.waiting != nil {
+		l.freeKey(c)
+		return l.backlog.with(c.key, func() error { return l.proceed(c) })
+	}
+	defer l.freeKey(c)
+	l.remove(c)
+	if c.successor == nil || !errors.Is(c.cause, ErrTimeout) {
 		return nil
 	}
-	return l.backlog.with(c.key, func() error { return l.proceed(c) })
+	// The record has timed out in its only call. The later records of its key would fill the queue while each does so too.
+	return l.backlog.with(c.key, func() error {
+		if err := l.beginBacklog(c, c.successor); err != nil {
+			return err
+		}
+		l.backlog.setTimer(l.now())
+		return l.backlog.noteFailure(c.key, 0, c.cause)
+	})
 }
 
-// postpone sets the timer for the next call of a record. A new record begins a backlog, together with the records of
-// its key that the queue has admitted.
+// postpone sets the timer for the next call of a record. A new record begins a backlog.
 func (l *laterCalls) postpone(c *call) error {
 	if c.waiting == nil {
-		for next := c; next != nil; next = next.successor {
-			if err := l.store(next); err != nil {
-				return err
-			}
+		if err := l.beginBacklog(c, c); err != nil {
+			return err
 		}
-		c.successor, l.keys.last[c.key] = nil, c
 	}
 	_, _, at := c.record.(item).parts()
-	l.backlog.setTimer(min(l.now()+l.delayAfter(c.outcome.Attempts), l.expiry(at.arrived)))
-	return l.backlog.noteFailure(c.key, c.outcome.Attempts, c.outcome.Err)
+	l.backlog.setTimer(l.nextCall(c.outcome.Attempts, at.arrived))
+	return l.backlog.noteFailure(c.key, c.outcome.Attempts, c.cause)
+}
+
+// beginBacklog stores the admitted records of a key, from first on. failed is the call that keeps the key until it has
+// returned.
+func (l *laterCalls) beginBacklog(failed, first *call) error {
+	for c := first; c != nil; c = c.successor {
+		if err := l.store(c); err != nil {
+			return err
+		}
+	}
+	failed.successor, l.keys.last[failed.key] = nil, failed
+	return nil
+}
+
+// nextCall returns the time of the timer for a record whose call fails now.
+func (l *laterCalls) nextCall(attempts int, arrived int64) int64 {
+	now := l.now()
+	return max(min(now+l.delayAfter(attempts), l.expiry(arrived)), now)
 }
 
 // delayAfter returns the wait after a number of attempts, in milliseconds.
@@ -269,16 +346,48 @@ func (l *laterCalls) proceed(c *call) error {
 	if next == nil || err != nil {
 		return err
 	}
+	following := &waitingRecord{position: at, due: c.waiting.due}
+	if c.waiting.skipped {
+		// The turn continues. Otherwise a key might never get the call that shows that its service has recovered.
+		last, err := l.backlog.resetAttempts()
+		if err != nil {
+			return err
+		}
+		following.slot = c.waiting.slot
+		return l.callOrSkip(l.take(c.key, next, following), last)
+	}
 	answered := c.outcome.Err == nil || c.permanent
 	switch {
 	case answered && len(l.ready) < l.config.Limit:
-		l.ready.push(l.take(c.key, next, &waitingRecord{position: at, due: c.waiting.due}))
+		l.ready.push(l.take(c.key, next, following))
 	case l.context.ScheduledRun: // The run waits only for the timers that were due at the end of its input.
 		l.backlog.setTimer(c.waiting.due)
 	default:
 		l.backlog.setTimer(l.now())
 	}
-	return l.backlog.resetAttempts()
+	if answered {
+		return l.backlog.noteAnswer()
+	}
+	return l.backlog.noteFailure(c.key, 0, c.cause)
+}
+
+// applyOptions advances the timer of a restored key, if the present time and delays would have set an earlier one. The
+// time of the last call is not stored, so the delay begins now. since is the arrival of the key's first record.
+func (l *laterCalls) applyOptions(key Key, since int64) error {
+	at, err := l.backlog.storedTimer(key)
+	// The first delay is the shortest, so this saves reading the attempts.
+	if err != nil || at <= l.nextCall(1, since) {
+		return err
+	}
+	last, err := l.backlog.storedFailure(key)
+	latest := l.nextCall(int(last.Attempts), since)
+	if err != nil || at <= latest {
+		return err
+	}
+	return l.backlog.with(key, func() error {
+		l.backlog.setTimer(latest)
+		return nil
+	})
 }
 
 // hasCallsDue reports whether a call that follows from a timer up to a time has no outcome yet.
@@ -288,5 +397,5 @@ func (l *laterCalls) hasCallsDue(wall int64) bool {
 			return true
 		}
 	}
-	return false
+	return l.slots.hasQueuedBy(wall)
 }

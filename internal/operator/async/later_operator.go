@@ -46,9 +46,9 @@ func (o *laterOp) Open(c *stage.Context) error {
 	}
 	o.open(c)
 	o.later = &laterCalls{Queue: o.Queue, options: *o.config.Later, backlog: &o.backlog, context: c}
-	// Otherwise the record would fail every attempt of the job, even after the service has recovered.
+	o.later.slots = newRetrySlots(o.config.Limit)
 	if !o.failures.Connected() && !c.Diverts() {
-		o.later.lastChanceBefore = o.later.now() + 1
+		o.keepLastChances()
 	}
 	if c.Restore != nil {
 		if err := o.restoreRecords(c.Restore); err != nil {
@@ -58,10 +58,22 @@ func (o *laterOp) Open(c *stage.Context) error {
 	return o.publish()
 }
 
+// keepLastChances prepares for failures that fail the attempt of the job. A record that failed without a call would
+// fail every attempt, even after the service has recovered.
+func (o *laterOp) keepLastChances() {
+	l := o.later
+	l.lastChanceBefore = l.now() + 1
+	if l.options.failExpired && o.Context.Subtask == 0 {
+		o.Context.Logger.Warn("stream.AsyncFailExpired has no effect, because the first record that fails also fails " +
+			"the job; add stream.AsyncFailuresTo, and read its side output")
+	}
+	l.options.failExpired = false
+}
+
 // restoreRecords queues the stored records. Those of a key are newer than its backlog.
 func (o *laterOp) restoreRecords(r *stage.Restore) error {
-	if err := o.backlog.countRestored(); err != nil {
-		return o.Fail(fmt.Errorf("counting the waiting records: %w", err))
+	if err := o.backlog.countRestored(o.later.applyOptions); err != nil {
+		return o.Fail(fmt.Errorf("restoring the waiting records: %w", err))
 	}
 	if o.HasWaiting() {
 		o.recheckedBy = o.later.now() + recheckMillis
@@ -102,19 +114,22 @@ func (o *laterOp) ProcessingTime(int64, int) (bool, error) { return false, nil }
 
 // nextRetry returns the time of the next timer, if it could fire.
 func (o *laterOp) nextRetry() (at int64, ok bool) {
-	if o.later.freeRetries() == 0 {
+	if o.later.slots.timersAllowed() == 0 {
 		return 0, false
 	}
 	return o.Keyed.NextProcessingTime()
 }
 
-// fireRetries fires as many due timers as retries can begin.
+// fireRetries begins as many due retries as there are slots for.
 func (o *laterOp) fireRetries() error {
+	if err := o.later.serveQueue(); err != nil {
+		return o.Fail(err)
+	}
 	at, ok := o.nextRetry()
 	if !ok || at > o.later.now() {
 		return nil
 	}
-	_, err := o.FireProcessingTimers(o.later.now(), o.later.freeRetries())
+	_, err := o.FireProcessingTimers(o.later.now(), o.later.slots.timersAllowed())
 	return err
 }
 
@@ -148,6 +163,9 @@ func (o *laterOp) Due() (time.Duration, bool) {
 	}
 	if at, set := o.nextRetry(); set {
 		earlier(at - o.later.now())
+	}
+	if o.later.slots.canDequeue() {
+		earlier(0)
 	}
 	if o.backlog.changed {
 		earlier(o.untilPublish())
@@ -194,18 +212,18 @@ func (o *laterOp) untilPublish() int64 {
 	return o.nextPublish - o.later.now()
 }
 
-// publish updates the metrics of the waiting records.
+// publish updates the metrics of the waiting records, and logs them.
 func (o *laterOp) publish() (err error) {
 	b := &o.backlog
 	w := stage.WaitingRecords{Keys: b.keys, Records: b.records, Full: o.later.full(), DelaysEnd: o.delaysEnd}
 	if o.HasWaiting() {
-		if w.Since, w.Cause, err = b.oldestFailure(); err != nil {
+		var key *string
+		if w.Since, key, w.Cause, err = b.oldestFailure(); err != nil {
 			return o.Fail(err)
 		}
-		o.nextPublish = o.later.now() + publishMillis
-	}
-	if w.Full {
-		o.monitor.full(w)
+		now := o.later.now()
+		o.nextPublish = now + publishMillis
+		o.monitor.waiting(w, key, time.Duration(now-w.Since)*time.Millisecond, o.later.options.failExpired)
 	}
 	b.changed = false
 	o.Context.Metrics.Waiting.Store(&w)

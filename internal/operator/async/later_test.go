@@ -199,8 +199,8 @@ func TestAsyncRetryLimitsTheRetriesFromState(t *testing.T) {
 	wantFailure(t, failures, 2, 3, stream.ErrAsyncTimeout)
 }
 
-func TestRetriesTakeATenthOfTheSlots(t *testing.T) {
-	for limit, want := range map[int]int{5: 1, 40: 4} {
+func TestHangingKeysTakeTurnsInAPartOfTheSlots(t *testing.T) {
+	for limit, want := range map[int]int{5: 1, 40: 3, 100: 8} {
 		s := downForAll(hangs)
 		h := harnessByKey(t, itself, s.call, forAnHour, stream.AsyncLimit(limit), stream.AsyncTimeout(time.Second))
 		h.Push(upTo(80)...)
@@ -213,6 +213,19 @@ func TestRetriesTakeATenthOfTheSlots(t *testing.T) {
 			t.Errorf("limit %d: %d keys were retried, %d at once", limit, keys, busiest)
 		}
 	}
+}
+
+func TestRetriesTakeATenthOfTheSlots(t *testing.T) {
+	s := downForAll(func(ctx context.Context, v int64) (int64, error) {
+		return v, errors.Join(streamtest.Sleep(ctx, time.Second), errTransient)
+	})
+	h := harnessByKey(t, itself, s.call, forAnHour, stream.AsyncLimit(40))
+	h.Push(upTo(80)...)
+	h.AdvanceClock(time.Minute)
+	s.take()
+	h.AdvanceClock(time.Minute)
+	_, busiest := s.take()
+	equal(t, "calls at once", []int{busiest}, 4)
 }
 
 func TestBacklogsAreWorkedOffWithAllSlots(t *testing.T) {

@@ -27,8 +27,11 @@ type monitor struct {
 	// retry is failing while no call succeeds, and stuck while an abandoned call has not returned.
 	retry, stuck                *health.Retry
 	retries, timeouts, failures *atomic.Int64
+	// oldestCall is stage.Metrics.OldestCall, and oldestStart is the same time on the scheduler's clock.
+	oldestCall  *atomic.Int64
+	oldestStart time.Duration
 	// These belong to the stage's goroutine.
-	nextStuckWarning, nextFullWarning time.Duration
+	nextStuckWarning, nextFullWarning, nextWaitingWarning time.Duration
 
 	// The health monitor warns only if all calls keep failing, so occasional retries are summarized
 	// here. unlogged is the number of retries since the last warning, and cause the last error.
@@ -40,7 +43,7 @@ type monitor struct {
 
 func newMonitor(ctx context.Context, c *stage.Context, now func() time.Duration) *monitor {
 	return &monitor{
-		log: c.Logger, now: now,
+		log: c.Logger, now: now, oldestCall: &c.Metrics.OldestCall,
 		retry: health.NewRetry(ctx, "calling the asynchronous function"), stuck: health.NewRetry(ctx, "ending calls that have timed out"),
 		retries: c.Metrics.Counter("asyncRetries"), timeouts: c.Metrics.Counter("asyncTimeouts"), failures: c.Metrics.Counter("asyncFailures"),
 	}
@@ -97,15 +100,41 @@ func (m *monitor) abandoned(n int, more bool) {
 	}
 }
 
-// full reports that the subtask applies back-pressure because of its waiting records.
-func (m *monitor) full(w stage.WaitingRecords) {
-	if now := m.now(); now >= m.nextFullWarning {
-		m.nextFullWarning = now + warnInterval
-		m.log.Warn("the subtask takes no input, because as many records wait for a retry as "+
-			"stream.AsyncRetryLater allows; a scheduled run cannot end meanwhile; "+
-			"repair the service, or stop the job and raise that number",
-			"records", w.Records, "keys", w.Keys, "cause", w.Cause)
+// awaits publishes the start of the call for which the input waits longest. c may be nil.
+func (m *monitor) awaits(c *call) {
+	switch {
+	case c == nil:
+		m.oldestCall.Store(0)
+	case c.started != m.oldestStart || m.oldestCall.Load() == 0:
+		m.oldestStart = c.started
+		m.oldestCall.Store(time.Now().Add(c.started - m.now()).UnixMilli())
 	}
+}
+
+// waiting reports that records wait for a retry. key is that of the oldest record, which has the given age. It is nil
+// while it is not known. failsExpired is true if stream.AsyncFailExpired is in effect.
+func (m *monitor) waiting(w stage.WaitingRecords, key *string, age time.Duration, failsExpired bool) {
+	var message string
+	switch now := m.now(); {
+	case w.Full && now >= m.nextFullWarning:
+		m.nextFullWarning = now + warnInterval
+		message = "the subtask takes no input, because as many records wait for a retry as " +
+			"stream.AsyncRetryLater allows; a scheduled run cannot end meanwhile; " +
+			"repair the service, or stop the job and raise that number"
+		if !failsExpired {
+			message += "; if calls time out, stream.AsyncFailExpired lets expired records fail without a call"
+		}
+	case key != nil && age >= health.RetryGrace && now >= m.nextWaitingWarning:
+		message = "records wait for a retry"
+	default:
+		return
+	}
+	args := []any{"records", w.Records, "keys", w.Keys}
+	if key != nil {
+		m.nextWaitingWarning = m.now() + warnInterval
+		args = append(args, "oldestKey", *key)
+	}
+	m.log.Warn(message, append(args, "waited", age, "cause", w.Cause)...)
 }
 
 // await waits for the goroutines of canceled calls. It logs their number while that takes long.

@@ -65,6 +65,8 @@ type Queue struct {
 	running list.List
 	// busy is the number of occupied slots. abandoned of them belong to resolved records.
 	busy, abandoned int
+	// lastAbandoned is nil while abandoned is 0.
+	lastAbandoned *call
 	// segments has at least one element. Only the last segment has no fence.
 	segments []*segment
 	// fenced is the newest fence, and finite the newest before the final watermark.
@@ -190,9 +192,26 @@ func (q *Queue) Emit(limit int) (n int, err error) {
 		}
 		n += emitted
 		if q.release() || n == limit || started+emitted == 0 {
+			q.monitor.awaits(q.oldestAwaited())
 			return n, nil
 		}
 	}
+}
+
+// oldestAwaited returns a call that has been abandoned, or else the oldest call that can hold up the input, or nil.
+func (q *Queue) oldestAwaited() *call {
+	if q.lastAbandoned != nil {
+		return q.lastAbandoned
+	}
+	for e := q.running.Front(); e != nil; e = e.Next() {
+		c := e.Value.(*call)
+		// A retry from state holds up the input only through its slot.
+		isRetry := c.waiting != nil && c.waiting.slot != anySlot
+		if !isRetry || q.busy == q.config.Limit {
+			return c
+		}
+	}
+	return nil
 }
 
 // closing reports whether the subtask is ending.
@@ -243,7 +262,8 @@ func (q *Queue) start() (n int, err error) {
 		}
 		q.busy++
 		c.running = q.running.PushBack(c)
-		c.deadline = later(q.clock.now(), q.config.Timeout)
+		c.started = q.clock.now()
+		c.deadline = later(c.started, q.config.Timeout)
 		if err := q.clock.start(q.ctx, &q.goroutines, q.config.Timeout, func(ctx context.Context) { q.run(ctx, c) }); err != nil {
 			return n, err
 		}
@@ -283,6 +303,9 @@ func (q *Queue) collect(reports []ended) error {
 			return q.out.Describe(e.call.record, e.crash)
 		case e.call.finished:
 			q.abandoned--
+			if q.abandoned == 0 {
+				q.lastAbandoned = nil
+			}
 			q.monitor.abandoned(q.abandoned, false)
 		default:
 			if err := q.finish(e.call); err != nil {
@@ -306,6 +329,7 @@ func (q *Queue) abandon() error {
 			continue // Its report is about to arrive.
 		}
 		q.abandoned++
+		q.lastAbandoned = c
 		q.monitor.abandoned(q.abandoned, true)
 		if err := q.finish(c); err != nil {
 			return err

@@ -107,6 +107,15 @@ func (s *spec) takeOptions(call *declare.Call) {
 			call.Failf("AsyncRetryLater: %w", err)
 		}
 	}
+	if call.TakeFlag("AsyncFailExpired") {
+		if c.Later == nil {
+			call.Failf("AsyncFailExpired has no effect without AsyncRetryLater, whose time lets records expire; " +
+				"add that option to a KeyedAsyncMap, or remove AsyncFailExpired")
+		} else {
+			c.Later.failExpired = true
+			call.Describe("fail expired", true)
+		}
+	}
 	if v, ok := call.Take("AsyncRetry"); ok || c.Later != nil {
 		retry, _ := v.(Retry)
 		if err := retry.configure(c); err != nil {

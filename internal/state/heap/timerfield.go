@@ -278,6 +278,12 @@ func (t *timers) encode(dst []byte, v memory.View) []byte {
 	return dst
 }
 
+// EarliestTimer returns the first time in a value that Peek has returned for a timer field.
+func EarliestTimer(encoded []byte) int64 {
+	_, countBytes := binary.Uvarint(encoded)
+	return int64(binary.LittleEndian.Uint64(encoded[countBytes:]))
+}
+
 var errTimers = errors.New("malformed timers")
 
 func (t *timers) load(src []byte, a *memory.Arena) error {
