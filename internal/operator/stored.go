@@ -17,8 +17,8 @@ func (k *Keyed) Field(state string) *entry.Field {
 	return k.states.fields[slices.IndexFunc(k.states.fields, func(f *entry.Field) bool { return f.Name == state })]
 }
 
-// PeekTimer returns the earliest timer of an item's key in a declared domain, or math.MaxInt64 if the key has none. Like
-// EachStored, it caches no entry and marks none as changed.
+// PeekTimer returns the earliest timer of an item's key in a declared domain, or math.MaxInt64 if the key has none.
+// Like EachStored, it caches no entry and marks none as changed.
 func (k *Keyed) PeekTimer(item liveread.Item, domain entry.Domain) (at int64, err error) {
 	field := len(k.states.fields) + slices.Index(k.states.timers, domain) // See States.layout.
 	pieces, err := k.store.peek(item, field)

@@ -244,8 +244,8 @@ func (b *backlog) deleteTimer() {
 	}
 }
 
-// oldestFailure returns the arrival of the oldest record, its key as text, and the last error of that key. If the key is
-// not known, name is nil. No key may be current, and a record must wait.
+// oldestFailure returns the arrival of the oldest record, its key as text, and the last error of that key. If the key
+// is not known, name is nil. No key may be current, and a record must wait.
 func (b *backlog) oldestFailure() (since int64, name *string, cause string, err error) {
 	since, key := b.oldest.first()
 	if key == nil {

@@ -52,7 +52,7 @@ func TestExpiredRecordsOfAHangingKeyFailWithoutACall(t *testing.T) {
 		if len(got) != 3 || got[0].Attempts != 1 || got[1].Record != 11 || got[2].Record != 21 || got[2].Attempts != 0 {
 			t.Fatalf("failures: %v", got)
 		}
-		expect.Error(t, got[2].Err, "waited for 1m0s", "stream.AsyncFailExpired fails it without a call", "timed out after 1s")
+		expect.Error(t, got[2].Err, "waited for 1m0s", "AsyncFailExpired fails it without a call", "timed out after 1s")
 		if !errors.Is(got[2].Err, stream.ErrAsyncTimeout) || !errors.Is(got[2].Err, context.DeadlineExceeded) {
 			t.Errorf("%v lacks a cause", got[2].Err)
 		}
@@ -84,11 +84,12 @@ func TestExpiredRecordsGetACallUnlessTheLastCallHasTimedOut(t *testing.T) {
 		"a call ends late": {returnsLate, []stream.Option{failExpired}, []string{"1:1", "11:0", "21:0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			opts := append(c.opts, stream.AsyncRetryLater(time.Minute, 10), stream.AsyncRetry{Delay: time.Minute - ms, Attempts: 2})
-			h := newKeyedHarness(t, c.f, append(opts, toFailed, oneSecond)...)
+			opts := append(c.opts, stream.AsyncRetryLater(time.Minute, 10), stream.AsyncRetry{Delay: time.Minute - ms},
+				toFailed, oneSecond)
+			h := newKeyedHarness(t, c.f, opts...)
 			h.Push(1, 11, 21)
 			h.AdvanceClock(10 * time.Second)
-			late := streamtest.New(t, lookupByLastDigit(c.f, append(opts, toFailed, oneSecond)...),
+			late := streamtest.New(t, lookupByLastDigit(c.f, opts...),
 				streamtest.From(h.Snapshot()), streamtest.StartAt(h.Now().Add(time.Hour)))
 			failures := streamtest.Side(late, failed)
 			late.AdvanceClock(time.Minute)
@@ -132,12 +133,13 @@ func TestKeyWhoseOnlyCallTimesOutLeavesTheQueue(t *testing.T) {
 func TestOneFailureIsRetriedBeforeAHundredHangingKeys(t *testing.T) {
 	for _, backend := range []stream.StateBackend{stream.Heap, stream.LSM} {
 		for _, limit := range []int{20, 100} {
-			s := &service{broken: func(v int64) function { return map[bool]function{true: hangs, false: fails}[v < 100] }}
+			s := downForAll(hangs)
 			h := harnessByKey(t, itself, s.call, forAnHour, oneSecond, stream.AsyncLimit(limit))
 			h.Push(upTo(100)...)
 			h.AdvanceClock(10 * time.Second)
 			h.Restore(h.Snapshot(), streamtest.Backend(backend))
 			h.AdvanceClock(1500 * ms)
+			s.broken = func(v int64) function { return map[bool]function{true: hangs, false: fails}[v < 100] }
 			h.Push(100)
 			s.broken = func(v int64) function { return map[bool]function{true: hangs}[v < 100] }
 			h.AdvanceClock(100 * ms)
@@ -210,7 +212,8 @@ func TestShorterTimeAppliesToWaitingRecords(t *testing.T) {
 
 func TestAsyncFailExpiredNeedsAsyncRetryLater(t *testing.T) {
 	j := stream.NewJob("test")
-	stream.To(lookupByLastDigit(fails, failExpired)(stream.FromSlice(j, "in", upTo(1))), "out", connector.Discard[int64]())
+	in := stream.FromSlice(j, "in", upTo(1))
+	stream.To(lookupByLastDigit(fails, failExpired)(in), "out", connector.Discard[int64]())
 	_, err := j.Build()
 	expect.Error(t, err, "AsyncFailExpired has no effect without AsyncRetryLater")
 }

@@ -5,6 +5,8 @@ package async_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,8 +18,10 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -57,12 +61,29 @@ func TestHangingKeyStaysBelowTheLimit(t *testing.T) {
 	})
 }
 
+func TestScheduledRunCallsForEachRecordAfterAFinalTimeout(t *testing.T) {
+	t.Parallel()
+	in, dead := t.TempDir(), collect.New[failure]()
+	path := filepath.Join(in, "numbers")
+	expect.NoError(t, os.WriteFile(path, []byte("1\n11\n21\n"), 0o600))
+	expect.NoError(t, os.Chtimes(path, time.Unix(1e9, 0), time.Unix(1e9, 0)))
+	job := startRun(t, t.TempDir(), func(j *stream.Job) {
+		read := stream.From(j, "in", file.Source(in, file.JSONLines[int64](), file.Watch(time.Second)))
+		results := stream.KeyedAsyncMap(byLastDigit(read), "lookup", hangs, forAnHour, toFailed,
+			stream.AsyncTimeout(200*ms), stream.AsyncRetry{Attempts: 1})
+		stream.To(results, "out", connector.Discard[int64]())
+		stream.To(stream.SideOutput(results, failed), "dead", dead)
+	}, runner.WithParallelism(1), runner.WithOption("execution.until-caught-up", "true"))
+	expect.NoError(t, job.Wait())
+	equal(t, "failures", []int{dead.Len()}, 3)
+}
+
 func TestLogNamesTheKeyThatHasWaitedLongest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := downFor(fails, 3, 5, 7)
 		r := start(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
-			byCustomer := stream.KeyBy(paced(j, 10), func(v int64) string { return fmt.Sprint("customer-", lastDigit(v)) })
-			results := stream.KeyedAsyncMap(byCustomer, "lookup", s.call, forAnHour, failExpired)
+			customer := func(v int64) string { return fmt.Sprint("customer-", lastDigit(v)) }
+			results := stream.KeyedAsyncMap(stream.KeyBy(paced(j, 10), customer), "lookup", s.call, forAnHour, failExpired)
 			stream.To(results, "out", connector.Discard[int64]())
 		})
 		elapse(t, time.Minute)
@@ -111,7 +132,8 @@ func TestSlowCallsAreNotDiagnosedAsAHotKey(t *testing.T) {
 			}
 			registry := prometheus.NewRegistry()
 			start(t, embedded.Options{Parallelism: 4, Registerer: registry}, func(j *stream.Job) {
-				skewed := stream.KeyBy(paced(j, 100), func(v int64) int64 { return map[bool]int64{true: v}[lastDigit(v) == 0] })
+				mostlyZero := func(v int64) int64 { return map[bool]int64{true: v}[lastDigit(v) == 0] }
+				skewed := stream.KeyBy(paced(j, 100), mostlyZero)
 				results := stream.KeyedAsyncMap(skewed, "lookup", call, longTimeout, stream.AsyncLimit(5))
 				stream.To(stream.Map(results, func(v int64) int64 {
 					if degraded.Load() && lastDigit(v) > 0 {

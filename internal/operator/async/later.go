@@ -287,14 +287,18 @@ func (l *laterCalls) handle(c *call) error {
 	if c.successor == nil || !errors.Is(c.cause, ErrTimeout) {
 		return nil
 	}
-	// The record has timed out in its only call. The later records of its key would fill the queue while each does so too.
-	return l.backlog.with(c.key, func() error {
-		if err := l.beginBacklog(c, c.successor); err != nil {
-			return err
-		}
-		l.backlog.setTimer(l.now())
-		return l.backlog.noteFailure(c.key, 0, c.cause)
-	})
+	return l.backlog.with(c.key, func() error { return l.postponeSuccessors(c) })
+}
+
+// postponeSuccessors begins a backlog after a record whose only call has timed out. The later records of its key would
+// otherwise fill the queue while they time out one by one.
+func (l *laterCalls) postponeSuccessors(c *call) error {
+	_, _, at := c.successor.record.(item).parts()
+	if err := l.beginBacklog(c, c.successor); err != nil {
+		return err
+	}
+	l.backlog.setTimer(at.arrived) // The first call has been due since then, so a scheduled run waits for it.
+	return l.backlog.noteFailure(c.key, 0, c.cause)
 }
 
 // postpone sets the timer for the next call of a record. A new record begins a backlog.
