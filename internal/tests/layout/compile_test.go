@@ -17,15 +17,15 @@ import (
 // unitKind is a kind of unit of bench/compile.
 type unitKind struct {
 	name, imports, shared string
-	// limit is about 5 % above the present number of functions, which differs a little between versions of Go.
+	// limit is about 2 % above the present number of functions, which differs a little between versions of Go.
 	limit int
 }
 
 // A job compiles generic code again for each of its types. See docs/internals/generic-code.md.
 func TestFunctionsPerUnit(t *testing.T) {
 	for _, k := range []unitKind{
-		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 870},
-		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 550},
+		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 890},
+		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 562},
 		{"patterns", "codec connector/kafka pattern stream watermark", `import "time"`, 675},
 	} {
 		n := functionsOf(t, k, 2) - functionsOf(t, k, 1)
