@@ -67,7 +67,7 @@ func titleOf(schema string) string {
 // typeNameOf returns the name by which JSONOneOf could tell the type of a schema from others, or "".
 func typeNameOf(schema string) string {
 	title := titleOf(schema)
-	if branches, _ := parseJSONBranches(schema, nil); title == "" && len(branches) == 1 {
+	if branches, _ := parseJSONBranches(schema, nil, matchURI); title == "" && len(branches) == 1 {
 		title = branches[0].title
 	}
 	return withoutSpaces(title)

@@ -4,16 +4,12 @@ package registry
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"net/url"
-	"path"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // jsonBranch is the schema of one type of record.
@@ -21,23 +17,20 @@ type jsonBranch struct {
 	// title names the type. In the result of parseJSONBranches, it may come from a reference to node.
 	title string
 	node  jsonSchema
-	// root is the document that contains node.
-	root any
+	// jsonDocument contains node.
+	jsonDocument
 }
 
 // jsonBranches has the branches of a composition, or else only the schema itself.
 type jsonBranches []jsonBranch
 
 func parseJSONBranch(text string) (jsonBranch, error) {
-	var root any
-	if err := json.Unmarshal([]byte(text), &root); err != nil {
-		return jsonBranch{}, fmt.Errorf("%w: %w", payload.ErrSchema, err)
-	}
-	return newJSONBranch(root, root), nil
+	d, err := parseJSONDocument(text, &url.URL{Path: "/"}) // A registry gives a schema no URI.
+	return newJSONBranch(d, d.root), err
 }
 
-func newJSONBranch(root, node any) jsonBranch {
-	b := jsonBranch{root: root}
+func newJSONBranch(d jsonDocument, node any) jsonBranch {
+	b := jsonBranch{jsonDocument: d}
 	b.node, _ = node.(jsonSchema)
 	b.title, _ = b.node["title"].(string)
 	return b
@@ -69,12 +62,34 @@ func (b jsonBranch) alternatives() []any {
 	return slices.Concat(oneOf, anyOf)
 }
 
-func parseJSONBranches(text string, imports payload.Imports) (jsonBranches, error) {
+// jsonBranchesFor returns the branches with which the cases of o are read and written.
+//
+// Earlier releases matched references only by their text, and named a branch after the last reference that they could
+// follow. A program may have a case of that name, whose records must not become those of an unknown type. Such a
+// program keeps the branches that it had.
+func jsonBranchesFor(o *payload.OneOf, text string, imports payload.Imports) (jsonBranches, error) {
+	resolved, err := parseJSONBranches(text, imports, matchURI)
+	if err != nil {
+		return nil, err
+	}
+	literal, _ := parseJSONBranches(text, imports, matchText) // After an error, there is no branch to keep.
+	isNeeded := func(b jsonBranch) bool {
+		c := b.caseIn(o)
+		// A single branch takes every record, so its target could only add reasons to refuse one.
+		return c != nil && (len(literal) == 1 || resolved.indexOf(o, c) < 0)
+	}
+	if slices.ContainsFunc(literal, isNeeded) {
+		return literal, nil
+	}
+	return resolved, nil
+}
+
+func parseJSONBranches(text string, imports payload.Imports, match referenceMatch) (jsonBranches, error) {
 	whole, err := parseJSONBranch(text)
 	if err != nil {
 		return nil, err
 	}
-	f := branchFinder{imports: imports, documents: map[string]any{}, reached: map[uintptr]bool{}}
+	f := branchFinder{references: newJSONReferences(whole.base, imports, match), reached: map[uintptr]bool{}}
 	if whole.alternatives() == nil {
 		f.add(whole, "", "")
 	} else if err := f.addAlternatives(whole, whole.title); err != nil {
@@ -88,9 +103,7 @@ func parseJSONBranches(text string, imports payload.Imports) (jsonBranches, erro
 
 // branchFinder follows the compositions and references of a schema until it reaches a title or a plain schema.
 type branchFinder struct {
-	imports payload.Imports
-	// documents has the imports that are parsed, by name.
-	documents map[string]any
+	references *jsonReferences
 	// reached has the targets of references, which may form a cycle.
 	reached map[uintptr]bool
 	found   jsonBranches
@@ -106,7 +119,7 @@ func (f *branchFinder) add(b jsonBranch, outerTitle, refName string) {
 	f.found = append(f.found, b)
 }
 
-func isNull(node any) bool { return newJSONBranch(nil, node).node["type"] == "null" }
+func isNull(node any) bool { return newJSONBranch(jsonDocument{}, node).node["type"] == "null" }
 
 // addBehind adds the alternatives or the target of b in its place, and reports whether it has. It does not if they
 // would lack a constraint of b. Nor does it if a reference leads nowhere, which must affect only the records of b.
@@ -137,7 +150,7 @@ func (f *branchFinder) addAlternatives(of jsonBranch, title string) error {
 		title = ""
 	}
 	for _, node := range nodes {
-		b := newJSONBranch(of.root, node)
+		b := newJSONBranch(of.jsonDocument, node)
 		ref, isRef := b.node["$ref"].(string)
 		if !isRef {
 			f.add(b, title, "")
@@ -150,7 +163,7 @@ func (f *branchFinder) addAlternatives(of jsonBranch, title string) error {
 
 // addTarget adds the schema to which a reference in from leads.
 func (f *branchFinder) addTarget(from jsonBranch, ref, outerTitle string) error {
-	target, err := f.resolve(from.root, ref)
+	target, err := f.references.resolve(from.jsonDocument, ref)
 	if err != nil {
 		return err
 	}
@@ -161,56 +174,4 @@ func (f *branchFinder) addTarget(from jsonBranch, ref, outerTitle string) error 
 	f.reached[id] = true
 	f.add(target, outerTitle, nameInReference(ref))
 	return nil
-}
-
-// resolve returns the target of a reference in the document root. A reference is a URI: the part before "#" names an
-// import, and the rest selects a schema in that document.
-func (f *branchFinder) resolve(root any, ref string) (_ jsonBranch, err error) {
-	name, fragment, _ := strings.Cut(ref, "#")
-	if f.indexOf(ref) >= 0 { // The name of an import may itself contain "#".
-		name, fragment = ref, ""
-	}
-	if name != "" {
-		if root, err = f.document(name); err != nil {
-			return jsonBranch{}, err
-		}
-	}
-	node := localSchema(root, "#"+fragment)
-	if node == nil {
-		return jsonBranch{}, fmt.Errorf(`%w: the part after "#" in the reference %s is not the path of a schema`,
-			payload.ErrSchema, printable.Excerpt(ref))
-	}
-	return newJSONBranch(root, node), nil
-}
-
-func (f *branchFinder) indexOf(name string) int {
-	return slices.IndexFunc(f.imports, func(s payload.Schema) bool { return s.Name == name })
-}
-
-// document returns the parsed import of a name.
-func (f *branchFinder) document(name string) (any, error) {
-	if root, ok := f.documents[name]; ok {
-		return root, nil
-	}
-	i := f.indexOf(name)
-	if i < 0 {
-		return nil, fmt.Errorf("%w: it has no reference with the name %s", payload.ErrSchema, printable.Excerpt(name))
-	}
-	b, err := parseJSONBranch(f.imports[i].Text)
-	f.documents[name] = b.root
-	return b.root, err
-}
-
-// nameInReference returns the last part of a reference: "OrderPaid" for "#/$defs/OrderPaid", which Confluent's
-// serializer for Go writes in place of a title, and also for "events/OrderPaid.schema.json".
-func nameInReference(ref string) string {
-	file, fragment, _ := strings.Cut(ref, "#")
-	name := fragment[strings.LastIndexByte(fragment, '/')+1:]
-	if name == "" && file != "" {
-		name = strings.TrimSuffix(strings.TrimSuffix(path.Base(file), ".json"), ".schema")
-	}
-	if plain, err := url.PathUnescape(name); err == nil {
-		return plain
-	}
-	return name
 }

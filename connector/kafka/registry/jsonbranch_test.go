@@ -77,7 +77,7 @@ func TestNamesOfJSONBranches(t *testing.T) {
 		`{"oneOf":[{"$ref":"missing.json#"}]}`: `error: no reference with the name "missing.json"`,
 		`{"oneOf":[{"$ref":"all.json#/E"}]}`:   "error: not the path of a schema",
 	} {
-		branches, err := parseJSONBranches(schema, imports)
+		branches, err := parseJSONBranches(schema, imports, matchURI)
 		if text, ok := strings.CutPrefix(want, "error: "); ok {
 			expect.Error(t, err, text)
 			continue

@@ -28,6 +28,9 @@ import (
 // "events.json#/definitions/OrderPaid". JSON does not name its branch, so the members of a record must then select
 // exactly one branch by "required", "additionalProperties", "const" and "enum". Any other record is neither read nor
 // written.
+//
+// A "$ref" selects the registry's reference of that name. If there is none, both are compared as URIs, relative to the
+// "$id" at the top of their document, so "./paid.json" also selects the reference "paid.json".
 func JSONOneOf[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	o, err := newJSONOneOf(reflect.TypeFor[T](), opts)
 	if err != nil {
@@ -39,7 +42,7 @@ func JSONOneOf[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		OneOf:        o,
 		NeedsImports: true,
 		Decoder: func(writer string, imports payload.Imports, _ func(string)) (func([]byte) (T, error), error) {
-			branches, err := parseJSONBranches(writer, imports)
+			branches, err := jsonBranchesFor(o, writer, imports)
 			return typedDecoder[T](branches.decoder(o)), err
 		},
 	}, opts...)
@@ -79,7 +82,7 @@ func jsonCaseEncoding(o *payload.OneOf, c *payload.Case) payload.Encoding[any] {
 		Append:       write,
 		Schema:       func(text string) (*payload.Schema, error) { return jsonWriterSchema(t, c.Name, text) },
 		Encoder: func(schema string, imports payload.Imports) (func([]byte, any) ([]byte, error), error) {
-			branches, err := parseJSONBranches(schema, imports)
+			branches, err := jsonBranchesFor(o, schema, imports)
 			if err != nil {
 				return nil, err
 			}

@@ -284,7 +284,8 @@ func FuzzSeveralTypes(f *testing.F) {
 			s.Validator()(src)
 			decoders = append(decoders, avroCaseDecoder(o, s, func(string) {}))
 		}
-		if branches, err := parseJSONBranches(schema, payload.Imports{{Name: "deposit.json", Text: `{"required":["a"]}`}}); err == nil {
+		imports := payload.Imports{{Name: "deposit.json", Text: `{"required":["a"]}`}}
+		if branches, err := parseJSONBranches(schema, imports, matchURI); err == nil {
 			decoders = append(decoders, branches.decoder(o))
 		}
 		for _, decode := range decoders {
