@@ -4,17 +4,30 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"strings"
 )
 
 const (
 	// ChunkBytes is the size of a request with which a Cursor reads ahead, unless its budget has another size.
 	ChunkBytes = 1 << 20
+	// hdfsChunkBytes is larger, because each range on HDFS takes two requests to the NameNode, which the client sends
+	// one at a time, and a new connection to a DataNode, which sends more of the block than the range needs.
+	hdfsChunkBytes = 8 << 20
 	// chunksPerCursor leaves a part of the budget to other cursors. At 40 ms per request, one cursor reads 300 MB/s.
 	chunksPerCursor = 12
 	// A cursor that reads ahead divides a read of more than chunksPerRequest chunks. A restore sees progress only when
 	// a request returns, and 32 MiB take half a minute at 8 Mbit/s.
 	chunksPerRequest = 2
 )
+
+// BulkChunkBytes returns the size of the requests with which whole blobs of b are best read. Like IsDirectory, it goes
+// by the name of b, which passes through every wrapper.
+func BulkChunkBytes(b Blobs) int64 {
+	if strings.HasPrefix(b.String(), "hdfs://") {
+		return hdfsChunkBytes
+	}
+	return ChunkBytes
+}
 
 // ReadAhead is the memory that cursors share for the bytes that their callers have not asked for yet.
 type ReadAhead struct {
@@ -38,6 +51,14 @@ func WithReadAhead(ctx context.Context, budget *ReadAhead) context.Context {
 		return ctx
 	}
 	return context.WithValue(ctx, readAheadKey{}, budget)
+}
+
+// ChunkBytesOf returns the size of the chunks of the budget of ctx, or ChunkBytes if ctx has no budget.
+func ChunkBytesOf(ctx context.Context) int64 {
+	if budget, ok := ctx.Value(readAheadKey{}).(*ReadAhead); ok {
+		return budget.chunkBytes
+	}
+	return ChunkBytes
 }
 
 // LimitAhead returns the bytes that a caller may prefetch without a Cursor, if it wants to prefetch n bytes. If the

@@ -340,7 +340,7 @@ func (b *blobs) PutIfAbsent(ctx context.Context, name string, data []byte) error
 // rename may have succeeded and only its response been lost. In that case temp is gone and final
 // holds data, and the result is nil.
 func (b *blobs) resolveFailedRename(c *hdfs.Client, temp, final string, data []byte, failure error) error {
-	info, err := contentOf(c, final)
+	_, err := contentOf(c, final)
 	switch {
 	case notFound(err):
 		return failure
@@ -348,7 +348,7 @@ func (b *blobs) resolveFailedRename(c *hdfs.Client, temp, final string, data []b
 		return errors.Join(failure, err)
 	}
 	if _, err := c.Stat(temp); errors.Is(err, os.ErrNotExist) {
-		if stored, err := readFile(nil, c, info, 0, -1); err == nil && string(stored) == string(data) {
+		if stored, err := readContent(nil, c, final, wholeBlob); err == nil && string(stored) == string(data) {
 			return nil
 		}
 	}

@@ -50,23 +50,43 @@ func contentOf(c *hdfs.Client, file string) (contentFile, error) {
 	return contentFile{file, info.Size(), info.ModTime()}, nil
 }
 
-// readFile reads n bytes at off, to the end if n is negative. watch may be nil.
-func readFile(watch *storage.Watch, c *hdfs.Client, f contentFile, off, n int64) ([]byte, error) {
-	if n < 0 {
-		n = f.size - off
+// openContent opens the content of the blob at a path. Open fetches the file's size, so contentOf would only add a
+// request.
+func openContent(c *hdfs.Client, file string) (*hdfs.FileReader, error) {
+	r, err := c.Open(file)
+	if err != nil || !r.Stat().IsDir() {
+		return r, err
 	}
-	r, err := c.Open(f.path)
+	if err := r.Close(); err != nil {
+		return nil, err
+	}
+	return c.Open(path.Join(file, contentName))
+}
+
+// selector returns the range to read of a blob that has the given size.
+type selector func(size int64) (off, n int64, err error)
+
+func wholeBlob(size int64) (off, n int64, err error) { return 0, size, nil }
+
+// readContent reads a part of the blob at a path. watch may be nil.
+func readContent(watch *storage.Watch, c *hdfs.Client, file string, part selector) (_ []byte, err error) {
+	r, err := openContent(c, file)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	off, n, err := part(r.Stat().Size())
 	if err != nil {
 		return nil, err
 	}
 	data := make([]byte, n)
 	_, err = io.ReadFull(watch.Reader(io.NewSectionReader(r, off, n)), data)
-	return data, errors.Join(err, r.Close())
+	return data, err
 }
 
 // Get implements storage.Blobs.
 func (b *blobs) Get(ctx context.Context, name string) ([]byte, error) {
-	return b.read(ctx, name, func(size int64) (off, n int64, err error) { return 0, size, nil })
+	return b.read(ctx, name, wholeBlob)
 }
 
 // GetRange implements storage.Blobs.
@@ -80,25 +100,14 @@ func (b *blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 	})
 }
 
-func (b *blobs) read(ctx context.Context, name string, part func(size int64) (off, n int64, err error)) ([]byte, error) {
+func (b *blobs) read(ctx context.Context, name string, part selector) ([]byte, error) {
 	ctx, watch := b.watch(ctx, storage.Reading)
 	defer watch.Stop()
 	c, _, err := b.open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	content, err := contentOf(c, b.find(c, name))
-	if err != nil {
-		return nil, b.failed("read", name, err)
-	}
-	off, n, err := part(content.size)
-	if err != nil {
-		return nil, b.failed("read", name, err)
-	}
-	if n == 0 {
-		return []byte{}, nil
-	}
-	data, err := readFile(watch, c, content, off, n)
+	data, err := readContent(watch, c, b.find(c, name), part)
 	if err != nil {
 		return nil, b.failed("read", name, err)
 	}

@@ -14,21 +14,31 @@ import (
 // A pass over whole files holds at most 32 MiB: the current chunks of the files, and the chunks that follow them. At
 // 40 ms per request, that is enough for 800 MB/s.
 const (
+	passBytes = 32 << 20
+	// passCurrent is the part for the current chunks, unless passFiles chunks need more.
 	passCurrent = 8 << 20
-	passAhead   = 24 << 20
+	// A pass reads at least passFiles files at once, so that one is read while another is written or opened.
+	passFiles = 2
 	// passUnit divides passCurrent among as many small files as a storage takes requests.
 	passUnit = passCurrent / storage.MaxRequests
 )
 
-// ReadFile passes a file of any format to use, in chunks of storage.ChunkBytes, and then compares its checksum. name
-// and want are as in OpenFile. use must not change the chunks, and its error is returned unchanged.
+// withBulkReadAhead adds a budget of at most the given bytes to ctx, in the chunks that suit blobs.
+func withBulkReadAhead(ctx context.Context, blobs storage.Blobs, bytes int64) context.Context {
+	chunkBytes := storage.BulkChunkBytes(blobs)
+	return storage.WithReadAhead(ctx, storage.NewReadAheadOf(bytes/chunkBytes, chunkBytes))
+}
+
+// ReadFile passes a file of any format to use, in chunks of storage.ChunkBytesOf(ctx), and then compares its checksum.
+// name and want are as in OpenFile. use must not change the chunks, and its error is returned unchanged.
 func ReadFile(ctx context.Context, blobs storage.Blobs, name string, want File, use func([]byte) error) error {
 	f := &FileReader{blobs: blobs, name: name, want: want}
 	cursor := storage.NewCursor(ctx, blobs, want.storedAt(name))
 	defer cursor.Close()
 	var crc uint32
-	for off, end := want.Offset, want.Offset+want.Size; off < end; off += storage.ChunkBytes {
-		chunk, err := cursor.Read(off, min(storage.ChunkBytes, end-off), end)
+	chunkBytes := storage.ChunkBytesOf(ctx)
+	for off, end := want.Offset, want.Offset+want.Size; off < end; off += chunkBytes {
+		chunk, err := cursor.Read(off, min(chunkBytes, end-off), end)
 		if err != nil {
 			return f.wrap(markTruncated(err))
 		}
@@ -46,7 +56,7 @@ func ReadFile(ctx context.Context, blobs storage.Blobs, name string, want File, 
 // VerifyFile is like FileReader.Verify, but accepts a file of any format. It calls read with the
 // number of bytes of each read, to report progress.
 func VerifyFile(ctx context.Context, blobs storage.Blobs, name string, want File, read func(n int64)) error {
-	ctx = storage.WithReadAhead(ctx, storage.NewReadAhead(passCurrent))
+	ctx = withBulkReadAhead(ctx, blobs, passCurrent)
 	err := ReadFile(ctx, blobs, name, want, func(chunk []byte) error {
 		read(int64(len(chunk)))
 		return nil
@@ -88,11 +98,12 @@ func VerifyEach(ctx context.Context, blobs storage.Blobs, dir string, m *Metadat
 	for i := range indexes {
 		indexes[i] = i
 	}
+	current := max(passCurrent, passFiles*storage.BulkChunkBytes(blobs))
+	ctx = withBulkReadAhead(ctx, blobs, passBytes-current)
 	// The files end in any order, so a table of 128 MB does not hold back the smaller ones that follow it.
-	errs, budget := make([]error, len(files)), concurrent.NewBudget(passCurrent/passUnit)
-	ctx = storage.WithReadAhead(ctx, storage.NewReadAhead(passAhead))
+	errs, budget := make([]error, len(files)), concurrent.NewBudget(int(current/passUnit))
 	ended := concurrent.Each(ctx, storage.Concurrency(blobs), indexes, func(ctx context.Context, i int) error {
-		units := (min(files[i].Size, storage.ChunkBytes) + passUnit - 1) / passUnit
+		units := (min(files[i].Size, storage.ChunkBytesOf(ctx)) + passUnit - 1) / passUnit
 		err := budget.Do(ctx, int(units), func() error { return verify(ctx, files[i]) })
 		if ctx.Err() != nil {
 			return err // The remaining files would repeat it.
