@@ -5,7 +5,9 @@
 #
 # The build cannot reach a clone of Weir outside the module, so it uses the copy in vendor.
 
-FROM golang:1.26 AS base
+# The image golang downloads no other toolchain, so its version must be at least that of the line "go" in go.mod.
+ARG GO=1.27
+FROM golang:$GO AS base
 WORKDIR /src
 # For example, weir_nolsm. Separate several tags with commas.
 ARG TAGS=

@@ -1,5 +1,5 @@
-// Package deploy tests the alert rules and the Grafana dashboard with a real Prometheus.
-// scripts/check-deploy.sh checks the other files of this directory.
+// Package deploy tests the alert rules and the Grafana dashboard with a real Prometheus, and reads the settings of the
+// other files of this directory. scripts/check-deploy.sh and scripts/check-image.sh run those files.
 package deploy
 
 import (

@@ -71,5 +71,6 @@ metadata:
   name: visits-data
 spec:
   accessModes: [ReadWriteOnce]
+  # storageClassName: fast-ssd # See docs/operate/deploy.md#choose-the-disk.
   resources:
     requests: {storage: 20Gi}

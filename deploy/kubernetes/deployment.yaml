@@ -87,6 +87,7 @@ spec:
             volumeClaimTemplate:
               spec:
                 accessModes: [ReadWriteOnce]
+                # storageClassName: fast-ssd # See docs/operate/deploy.md#choose-the-disk.
                 resources:
                   requests: {storage: 35Gi} # See docs/operate/costs.md#disk.
         - name: token

@@ -28,34 +28,45 @@ spec:
     # Flink's checkpoints hold only a pointer. The state is in the job's --checkpoint-dir.
     state.checkpoints.dir: file:///shared/flink/checkpoints
     state.savepoints.dir: file:///shared/savepoints
-    # Without a window, the operator does not check that checkpoints complete. It must outlast a restore.
+    # The operator needs both keys to restart a job that completes no checkpoints. The window must outlast a restore.
+    kubernetes.operator.cluster.health-check.enabled: "true"
     kubernetes.operator.cluster.health-check.checkpoint-progress.window: 30 min
+    # By default the operator merges the lists of two pod templates by position, so "cache" would replace "shared".
+    kubernetes.operator.pod-template.merge-arrays-by-name: "true"
   jobManager: # Write-ahead sinks publish all their records from here, and may need more.
     resource: {cpu: 1, memory: 2048m}
   taskManager:
     resource: {cpu: 2, memory: 4096m}
+    podTemplate: # Only the workers keep state on a disk.
+      spec:
+        containers:
+          - name: flink-main-container
+            volumeMounts:
+              - {name: cache, mountPath: /var/cache/visits} # Hard links between lsm and the copy need one mount.
+        volumes:
+          - name: cache # It lives as long as the pod. Filling an emptyDir instead would make the node evict pods.
+            ephemeral:
+              volumeClaimTemplate:
+                spec:
+                  accessModes: [ReadWriteOnce]
+                  # storageClassName: fast-ssd # See docs/operate/deploy.md#choose-the-disk.
+                  resources:
+                    requests: {storage: 35Gi} # See docs/operate/costs.md#disk.
   podTemplate:
     spec:
       securityContext:
         fsGroup: 9999 # the group flink
+        fsGroupChangePolicy: OnRootMismatch # Otherwise each new pod may wait for a pass over all checkpoints.
       containers:
         - name: flink-main-container
           volumeMounts:
             - {name: shared, mountPath: /shared}
-            - {name: cache, mountPath: /var/cache/visits} # Hard links between lsm and the copy need one mount.
             - {name: secrets, mountPath: /etc/visits, readOnly: true}
       volumes:
         # On NFS with version 3 or nocto, add lookupcache=positive to the mountOptions of the PersistentVolume.
         # See docs/reference/limits.md#platforms.
         - name: shared
           persistentVolumeClaim: {claimName: visits} # with the access mode ReadWriteMany
-        - name: cache # It lives as long as the pod. Filling an emptyDir instead would make the node evict pods.
-          ephemeral:
-            volumeClaimTemplate:
-              spec:
-                accessModes: [ReadWriteOnce]
-                resources:
-                  requests: {storage: 35Gi} # See docs/operate/costs.md#disk.
         - name: secrets
           secret: {secretName: visits, optional: true}
   job:

@@ -78,6 +78,7 @@ spec:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
+        # storageClassName: fast-ssd # See docs/operate/deploy.md#choose-the-disk.
         resources:
           requests: {storage: 20Gi}
 ---
