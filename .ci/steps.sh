@@ -536,11 +536,20 @@ step_prometheus() {
   real_tests ./deploy ^TestReal WEIR_PROMETHEUS=1
 }
 
-# Checks the Dockerfile's commands, the systemd unit, the Kubernetes manifests on a real API server, and a rolling
-# update, also to an incompatible version.
+# Checks the systemd unit, the Kubernetes manifests on a real API server, and a rolling update, also to an incompatible
+# version.
 step_deploy() {
   need curl curl jq jq openssl openssl systemd-analyze systemd
   scripts/check-deploy.sh
+}
+
+# Builds deploy/Dockerfile with buildah, for a module that the newest release of Go has created. It runs the job in the
+# image, stops it with SIGTERM, and resumes it.
+step_image() {
+  local toolchain
+  need buildah buildah busybox busybox-static jq jq pgrep procps
+  toolchain=$(newest_toolchain)
+  GOTOOLCHAIN=$toolchain scripts/check-image.sh
 }
 
 # Runs the examples and five shuffles at a parallelism of 128 on the test host, and then the tests on real Flink

@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
-# Checks the Dockerfile, the systemd unit and the Kubernetes manifests in deploy, without a
-# container engine, a service manager or a node:
+# Checks the systemd unit and the Kubernetes manifests in deploy, without a service manager or a node:
 #
-#   - the Dockerfile's commands must pass scripts/check-dockerfile.sh, which builds the binary;
 #   - systemd-analyze must accept the unit and rate it as well confined;
 #   - a real Kubernetes API server must accept the manifests under the restricted Pod
 #     Security Standard;
@@ -230,7 +228,7 @@ find_leader() { # NAME NAME
   if probe "$1" /readyz; then leader=$1 standby=$2; else probe "$2" /readyz && leader=$2 standby=$1; fi
 }
 
-scripts/check-dockerfile.sh "$work/out"
+go build -o "$job" ./deploy/example
 start_api_server
 check_manifest statefulset
 check_manifest deployment
