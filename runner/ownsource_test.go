@@ -73,7 +73,10 @@ func TestAFetchWithoutRecordsKeepsThePosition(t *testing.T) {
 // A log is truncated, and its reader reports the position 0. That looks like a fetch that has only named its split, so
 // the split keeps its position, and the job warns. With an Epoch, the next run reads the new log from its start.
 func TestAReturnToPositionZeroNeedsAnEpoch(t *testing.T) {
-	for epoch, want := range []struct{ warnings, records int }{{1, 15}, {0, 25}} {
+	for _, want := range []struct {
+		// epochs is the number of batches after the truncation that have the Epoch 1.
+		epochs, warnings, records int
+	}{{0, 1, 15}, {1, 0, 25}, {8, 0, 25}} {
 		out, dir := collect.New[int64](), t.TempDir()
 		run := func(fetch fetchFunc) *watchedJob {
 			return startWatched(t, func(j *stream.Job) {
@@ -86,8 +89,11 @@ func TestAReturnToPositionZeroNeedsAnEpoch(t *testing.T) {
 			switch fetches++; {
 			case fetches == 1:
 				appendUpTo(10, &c.shards[0], into)
-			case fetches < 10: // The queue holds two batches, so the reader has passed the first of these.
-				into.Split, into.End, into.Epoch = "a", 0, int64(epoch)
+			case fetches < 10: // The queue holds two batches, so the reader has passed the first two of these.
+				into.Split, into.End = "a", 0
+				if fetches <= 1+want.epochs {
+					into.Epoch = 1
+				}
 			case fetches == 10:
 				close(passed)
 			default:
@@ -104,7 +110,7 @@ func TestAReturnToPositionZeroNeedsAnEpoch(t *testing.T) {
 			return nil
 		}).Wait())
 		if out.Len() != want.records {
-			t.Errorf("epoch %d: %d records, want %d", epoch, out.Len(), want.records)
+			t.Errorf("%d batches with an epoch: %d records, want %d", want.epochs, out.Len(), want.records)
 		}
 	}
 }

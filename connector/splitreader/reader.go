@@ -68,8 +68,12 @@ const blankBatchWarning = "a SplitReader has named a split in a batch without re
 // track notes whether a batch leaves its split at position 0. It warns once if a blank batch may be meant as a return
 // to that position, because an End of 0 looks like one that was never set.
 func (p *positions) track(b *anyBatch) {
+	// An Epoch without records is how a reader returns to position 0, so a blank batch after it loses nothing. After
+	// records, an End of 0 is a position within a later epoch, such as the start of the next block of a file.
+	hasInput := len(b.Vals) > 0 || len(b.bad) > 0
+	moves := b.End != 0 || b.Epoch != 0 && hasInput
 	switch {
-	case !b.Finished && (b.End != 0 || b.Epoch != 0):
+	case !b.Finished && moves:
 		p.moved[b.Split] = true
 		return
 	case !b.Finished && isBlank(b) && p.moved[b.Split] && health.FirstTime(p.ctx.Context(), blankBatchWarning):

@@ -79,8 +79,8 @@ type Batch[T any] struct {
 	Ends []int64
 	// End is the split's position after the batch. Append updates it. A batch without records and
 	// without input that is set aside keeps the old position if End and Epoch are both 0. To move a
-	// split back to position 0 with such a batch, set an Epoch other than 0. The job warns once if such
-	// a batch follows one with another position, because it cannot tell which of the two was meant.
+	// split back to position 0 with such a batch, set an Epoch other than 0. The job warns once if a
+	// batch with neither follows one with another position, because it cannot tell which was meant.
 	End int64
 	// Epoch is a second component of the positions, for splits that need it, such as Kafka's leader
 	// epoch.
