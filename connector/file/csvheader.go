@@ -48,7 +48,11 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 		return s.withoutHeader(separators, fields), nil
 	}
 	var best header
-	for titles, from := 0, s.at; titles <= maxTitleLines && (titles == 0 || s.at-from < maxTitleBytes); {
+	for titles, from := 0, s.at; ; {
+		if titles > maxTitleLines || titles > 0 && s.at-from >= maxTitleBytes {
+			return best, fmt.Errorf("%w; if the header is further down, remove the lines above it, "+
+				"because a title may have at most %d lines and %d KiB", best.err, maxTitleLines, maxTitleBytes>>10)
+		}
 		line, err := s.peekLineAt(0)
 		if errors.Is(err, io.EOF) {
 			break

@@ -279,3 +279,20 @@ func FuzzCSVContent(f *testing.F) {
 		}
 	})
 }
+
+func TestCSVTitleAboveItsLimit(t *testing.T) {
+	type sale struct {
+		Shop  string
+		Cents int64
+	}
+	const remark, table = "Remark of the instrument\n", "shop,cents\nnorth,5\n"
+	if got := read(t, source(CSV[sale](), strings.Repeat(remark, maxTitleLines)+table)); len(got) != 1 {
+		t.Errorf("read %v", got)
+	}
+	for _, title := range []string{strings.Repeat(remark, maxTitleLines+1), strings.Repeat("x", maxTitleBytes) + "\n"} {
+		expect.Error(t, fails(t, source(CSV[sale](), title+table)), "remove the lines above it", "30 lines and 64 KiB")
+	}
+	if err := fails(t, source(CSV[sale](), remark)); strings.Contains(err.Error(), "30 lines") {
+		t.Errorf("the error of a short file names the limit: %v", err)
+	}
+}
