@@ -41,6 +41,9 @@ import (
 // Decode fails if an UnmarshalText does, except for the text of a zero value that means null, as that
 // of uuid.NullUUID does. State and write-ahead logs read back every zero value that they have stored.
 //
+// Append and Decode fail for a value that is nested more than 1,000 levels deep. Each struct, pointer,
+// slice and map is a level.
+//
 // The error names the part of T that Avro cannot represent.
 func Avro[T any]() (Codec[T], error) {
 	c, err := losslessAvroCoder(avrotype.Of[T]())
@@ -164,7 +167,7 @@ func (l avroLibrary) record(v any) any {
 func (l avroLibrary) append(dst []byte, v any) ([]byte, error) {
 	out, err := l.schema.AppendEncode(dst, l.record(v))
 	if err != nil {
-		return dst, fmt.Errorf("encode avro: %w", err)
+		return dst, fmt.Errorf("encode avro: %w", avrotype.ExplainDepth(err))
 	}
 	return out, nil
 }
@@ -181,7 +184,7 @@ func (l avroLibrary) decodeFrom(from marshaler.Origin, src []byte, v any) error 
 		err = fmt.Errorf("%d trailing bytes", len(rest))
 	}
 	if err != nil {
-		return &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: err}
+		return &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: avrotype.ExplainDepth(err)}
 	}
 	return nil
 }

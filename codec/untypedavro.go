@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/avro"
 
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/encoding/timetext"
@@ -36,7 +37,7 @@ func untypedAvro(text string) (Decoder, bool) {
 			err = fmt.Errorf("%d trailing bytes", len(rest))
 		}
 		if err != nil {
-			return nil, &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: err}
+			return nil, &DecodeError{Format: "avro", Offset: len(src) - len(rest), Err: avrotype.ExplainDepth(err)}
 		}
 		v = order.value(root, v)
 		if r, ok := v.(Record); ok && boxed {

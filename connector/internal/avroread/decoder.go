@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // Decoder decodes what one schema wrote into values of one Go type. It is safe for
@@ -102,5 +103,5 @@ func (d *Decoder) explain(err error) error {
 			err = fmt.Errorf("a value of Avro type %s does not fit Go type %v; change the type of the field", e.AvroType, e.GoType)
 		}
 	}
-	return fmt.Errorf("%s%w", where, printable.Cause(err))
+	return fmt.Errorf("%s%w", where, printable.Cause(avrotype.ExplainDepth(err)))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // Writer encodes the values of one Go type. It is safe for concurrent use.
@@ -60,7 +61,7 @@ func (w *Writer) Append(ctx context.Context, dst []byte, pointer any) ([]byte, e
 		err = rounding(ctx, reflect.ValueOf(pointer))
 	}
 	if err != nil {
-		return nil, printable.Cause(err)
+		return nil, printable.Cause(avrotype.ExplainDepth(err))
 	}
 	return out, nil
 }
