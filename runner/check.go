@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -56,7 +57,7 @@ func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
 	if len(c.Refusals) > 0 {
 		does = "cannot restore"
 	}
-	fmt.Fprintf(w, "%s %s %s (%s %d of job %s)\n", name, does, c.Path, c.Kind.Noun(), c.ID, c.Job)
+	printable.Fprintf(w, "%s %s %s (%s %d of job %s)\n", name, does, c.Path, c.Kind.Noun(), c.ID, c.Job)
 	for _, r := range c.Refusals {
 		fmt.Fprintf(w, "  refused: %s\n", strings.ReplaceAll(r, "\n", "\n    "))
 	}
@@ -64,7 +65,7 @@ func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
 		if !isWarning(n) && !strings.HasPrefix(n, change.IncompleteLabel) {
 			n = "note: " + n
 		}
-		fmt.Fprintf(w, "  %s\n", n)
+		fmt.Fprintf(w, "  %s\n", strings.ReplaceAll(n, "\n", "\n    "))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"sync"
 
 	"golang.org/x/term"
@@ -29,13 +30,17 @@ type console struct {
 
 func (p *program) newConsole() *console { return &console{w: p.stderr, json: p.jsonLog} }
 
-// say writes a message of the program name. The level appears only in a JSON log, and filters nothing.
+// say writes a message of the program name. The level is named only in a JSON log, and filters nothing.
 func (c *console) say(name string, level slog.Level, text string) {
-	if c.json {
+	switch {
+	case c.json:
 		c.logJSON(name, level, text)
-		return
+	case level <= slog.LevelInfo:
+		printable.Fprintf(c, "%s: %s\n", name, text)
+	default:
+		// A warning or an error may list several causes. Their lines are indented, so none looks like a new message.
+		fmt.Fprintf(c, "%s: %s\n", name, strings.ReplaceAll(text, "\n", "\n  "))
 	}
-	fmt.Fprintf(c, "%s: %s\n", name, text)
 }
 
 // logJSON writes a message of the program name as an entry of a JSON log.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/host/flink"
@@ -115,10 +116,10 @@ func (p *program) controlOnFlink(command string, args []string) int {
 	case r.output == "json":
 		err = json.NewEncoder(p.stdout).Encode(result)
 	case command == "cancel":
-		fmt.Fprintf(p.stderr, "%s: the job is %s\n", p.name, result.State)
+		printable.Fprintf(p.stderr, "%s: the job is %s\n", p.name, result.State)
 	default:
 		_, err = fmt.Fprintln(p.stdout, result.Path)
-		fmt.Fprintf(p.stderr, "%s: Flink's savepoint, which points to this one, is %s\n", p.name, result.FlinkPath)
+		printable.Fprintf(p.stderr, "%s: Flink's savepoint, which points to this one, is %s\n", p.name, result.FlinkPath)
 		if command == "stop" && !r.drain {
 			fmt.Fprintf(p.stderr, "%s: the line \"the job has stopped\" in the JobManager's log has the event time up to which results were published\n", p.name)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/observe"
@@ -247,10 +248,10 @@ func handler(snapshot func() counts, problems func() []embedded.Problem, metrics
 		}
 		fmt.Fprintln(w, c.state())
 		for _, reason := range unmet {
-			fmt.Fprintln(w, reason)
+			fmt.Fprintln(w, printable.Line(reason))
 		}
 		for _, p := range current {
-			fmt.Fprintln(w, strings.TrimPrefix(p.Operator+": ", ": ")+p.Message)
+			fmt.Fprintln(w, printable.Line(strings.TrimPrefix(p.Operator+": ", ": ")+p.Message))
 		}
 	})
 	if metrics != nil {

@@ -5,6 +5,7 @@ package printable
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -96,6 +97,19 @@ func Line(s string) string { return escape(s, false) }
 
 // Text is Line, but keeps newlines and tabs. It does not change the meaning of JSON.
 func Text(s string) string { return escape(s, true) }
+
+// Fprintf is fmt.Fprintf with Line applied to each argument that is a string, an error or a fmt.Stringer. A name or a
+// message can then not add lines to a listing.
+func Fprintf(w io.Writer, format string, args ...any) {
+	escaped := slices.Clone(args)
+	for i, arg := range args {
+		switch arg.(type) {
+		case string, error, fmt.Stringer:
+			escaped[i] = Line(fmt.Sprint(arg))
+		}
+	}
+	fmt.Fprintf(w, format, escaped...)
+}
 
 func escape(s string, keepLayout bool) string {
 	var out strings.Builder

@@ -1,6 +1,7 @@
 package printable
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"unicode"
@@ -36,4 +37,12 @@ func FuzzLine(f *testing.F) {
 			t.Errorf("%q became %q", s, got)
 		}
 	})
+}
+
+func TestFprintfKeepsOnlyTheLinesOfItsFormat(t *testing.T) {
+	var out strings.Builder
+	Fprintf(&out, "%s, %d:\n  %v\n", "a\nb", 7, errors.New("c\n\x1b"))
+	if want := `a\nb, 7:` + "\n" + `  c\n\x1b` + "\n"; out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
+	}
 }

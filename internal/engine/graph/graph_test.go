@@ -121,6 +121,23 @@ func TestPlanTagsAndUnions(t *testing.T) {
 	}
 }
 
+func TestNamesAddNoLinesToTheText(t *testing.T) {
+	p, err := latency().Plan(2, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Job += "\nforged"
+	for _, s := range p.Stages {
+		for _, n := range s.Nodes {
+			n.ID += "\nforged"
+		}
+	}
+	var b strings.Builder
+	if err := p.WriteText(&b); err != nil || strings.Contains(b.String(), "\nforged") {
+		t.Errorf("error %v, text:\n%s", err, b.String())
+	}
+}
+
 func TestWrite(t *testing.T) {
 	p, err := latency().Plan(2, 0)
 	if err != nil {

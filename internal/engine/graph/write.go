@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // The JSON form of a plan. Fields are only ever added.
@@ -96,16 +97,16 @@ func (p *Plan) WriteText(w io.Writer) error {
 	for _, s := range p.Stages {
 		operators += len(s.Nodes)
 	}
-	fmt.Fprintf(&b, "job %s: %s in %s\n", p.Job, humanize.Count(operators, "operator"), humanize.Count(len(p.Stages), "stage"))
+	printable.Fprintf(&b, "job %s: %s in %s\n", p.Job, humanize.Count(operators, "operator"), humanize.Count(len(p.Stages), "stage"))
 	if calls := p.ByCall(); spanStages(calls) {
 		writeCalls(&b, calls)
 	}
 	for _, s := range p.Stages {
-		fmt.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
+		printable.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
 		for _, e := range s.Inputs {
-			fmt.Fprintf(&b, "   %s← %s (%s)\n", prefix(e.Edge.Tag), e.Producer.ID, e.describe())
+			printable.Fprintf(&b, "   %s← %s (%s)\n", prefix(e.Edge.Tag), e.Producer.ID, e.describe())
 		}
-		fmt.Fprintf(&b, "   %s\n", describe(s.Head()))
+		printable.Fprintf(&b, "   %s\n", describe(s.Head()))
 		writeTree(&b, s, s.Head(), "   ")
 	}
 	_, err := w.Write(b.Bytes())
@@ -120,7 +121,7 @@ func writeCalls(b *bytes.Buffer, calls []*Call) {
 		if inputs := c.inputs(); len(inputs) > 0 {
 			line += " ← " + strings.Join(inputs, ", ")
 		}
-		fmt.Fprintln(b, strings.TrimRight(line+"  "+c.Main.Site, " "))
+		fmt.Fprintln(b, printable.Line(strings.TrimRight(line+"  "+c.Main.Site, " ")))
 	}
 }
 
@@ -154,7 +155,7 @@ func writeTree(b *bytes.Buffer, s *Stage, n *Node, indent string) {
 		if i == len(branches)-1 {
 			mark, next = "└─ ", "   "
 		}
-		fmt.Fprintf(b, "%s%s%s\n", indent, mark, br.text)
+		printable.Fprintf(b, "%s%s%s\n", indent, mark, br.text)
 		if br.node != nil {
 			writeTree(b, s, br.node, indent+next)
 		}

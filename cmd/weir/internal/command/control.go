@@ -229,7 +229,7 @@ func (p *Program) printOutcome(r *request, o outcome, result string) error {
 	}
 	fmt.Fprintln(p.Stdout, result)
 	if o.Published != nil {
-		fmt.Fprintf(p.Stderr, "Job %s: %s\n", o.Job, printable.Text(o.Published.Message))
+		printable.Fprintf(p.Stderr, "Job %s: %s\n", o.Job, o.Published.Message)
 	}
 	return nil
 }
@@ -345,6 +345,6 @@ func (p *Program) cancel(ctx context.Context, args []string) error {
 			State rest.JobState `json:"state"`
 		}{r.job.Name, r.job.ID, state})
 	}
-	fmt.Fprintf(p.Stderr, "Job %s is %s.\n", r.job.Name, state)
+	printable.Fprintf(p.Stderr, "Job %s is %s.\n", r.job.Name, state)
 	return nil
 }

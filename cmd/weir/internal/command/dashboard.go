@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/host/flink"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/server/dashboard"
@@ -73,7 +74,7 @@ func (p *Program) serveDashboard(ctx context.Context, j runningJob, port uint, a
 	mux, log := http.NewServeMux(), slog.New(slog.NewTextHandler(p.Stderr, nil))
 	dashboard.Register(mux)
 	job.Register(mux, log)
-	fmt.Fprintf(p.Stderr, "Serving the dashboard of job %s until Ctrl-C.\n", j.Name)
+	printable.Fprintf(p.Stderr, "Serving the dashboard of job %s until Ctrl-C.\n", j.Name)
 	endpoint := server.Serve(listener, mux, server.Access{}, log)
 	err = announce(endpoint.URL())
 	for err == nil && backoff.Sleep(ctx, dashboardRefresh) {

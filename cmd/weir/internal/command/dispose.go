@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
@@ -49,7 +50,7 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 			Disposed string `json:"disposed"`
 		}{path})
 	}
-	fmt.Fprintf(p.Stderr, "Deleted savepoint %s.\n", path)
+	printable.Fprintf(p.Stderr, "Deleted savepoint %s.\n", path)
 	return nil
 }
 
@@ -78,7 +79,7 @@ func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) 
 		return fmt.Errorf("look for running jobs: %w", err)
 	}
 	return discovery.CheckRunning(ctx, processes, credentials, path, func(e discovery.Entry, err error) error {
-		fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
+		printable.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
 		return nil
 	})
 }

@@ -26,7 +26,7 @@ func (p *Program) inspectKey(ctx context.Context, s *savepoint.Snapshot, in insp
 			continue
 		}
 		if _, err := codec.ParseText(*op.KeyFormat, in.key); err != nil {
-			fmt.Fprintf(p.Stderr, "Operator %s is not searched: %v\n", op.ID, err)
+			printable.Fprintf(p.Stderr, "Operator %s is not searched: %v\n", op.ID, err)
 			continue
 		}
 		k := readKeyState(ctx, s, &op, in.key)
@@ -37,7 +37,7 @@ func (p *Program) inspectKey(ctx context.Context, s *savepoint.Snapshot, in insp
 	if !held {
 		for _, k := range found {
 			if sentence := unsearched(k.op); sentence != "" {
-				fmt.Fprintf(p.Stderr, "Operator %s: %s.\n", k.op.ID, sentence)
+				printable.Fprintf(p.Stderr, "Operator %s: %s.\n", k.op.ID, sentence)
 			}
 		}
 	}
@@ -46,7 +46,7 @@ func (p *Program) inspectKey(ctx context.Context, s *savepoint.Snapshot, in insp
 			in.key, s.Path())
 	}
 	if !held {
-		fmt.Fprintf(p.Stderr, "No operator has state for the key %s.\n", in.key)
+		printable.Fprintf(p.Stderr, "No operator has state for the key %s.\n", in.key)
 		fmt.Fprintln(p.Stderr, "A snapshot lacks the records that were emitted or dropped; weir status counts them.")
 		return nil
 	}

@@ -272,6 +272,19 @@ func TestVerify(t *testing.T) {
 }
 
 // The text output limits the number of problems that it lists.
+func TestVerifyRewritesItsProgressOnATerminal(t *testing.T) {
+	const terminal = "input" // A program with input is interactive.
+	weir(t, terminal, "verify", savedPages(t, 50, nil)).want(t, exitDone, "\r100 %\r")
+}
+
+func TestVerifyListsEachProblemOnOneLine(t *testing.T) {
+	var out bytes.Buffer
+	(&Program{Stdout: &out}).writeReport(&savepoint.Report{Path: "a\nb", Damage: []string{"c\nd"}})
+	if strings.Count(out.String(), "\n") != 2 {
+		t.Errorf("got %q", out.String())
+	}
+}
+
 func TestVerifyLimitsListedProblems(t *testing.T) {
 	var p Program
 	var out bytes.Buffer

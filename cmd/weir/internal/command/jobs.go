@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
@@ -79,7 +80,7 @@ func (p *Program) jobs(ctx context.Context, w addressFlag) ([]runningJob, error)
 			summary := rest.JobSummary{ID: e.ID, Name: e.Job, State: stateUnknown, StartTime: e.Started.UnixMilli(), Duration: p.Now().Sub(e.Started).Milliseconds()}
 			all = append(all, runningJob{JobSummary: summary, url: e.URL, pid: e.PID, denial: fmt.Errorf("job %s (pid %d): %w", e.Job, e.PID, err)})
 		case err != nil:
-			fmt.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
+			printable.Fprintf(p.Stderr, "weir: job %s (pid %d) does not respond: %v\n", e.Job, e.PID, err)
 		default:
 			all = append(all, found...)
 		}
@@ -229,7 +230,7 @@ func (p *Program) list(ctx context.Context, args []string) error {
 		c, err := j.client.Checkpoints(ctx, j.ID)
 		var refused *rest.RefusedError
 		if err != nil && !errors.As(err, &refused) {
-			fmt.Fprintf(p.Stderr, "weir: job %s does not respond: %v\n", j.Name, err)
+			printable.Fprintf(p.Stderr, "weir: job %s does not respond: %v\n", j.Name, err)
 			continue
 		}
 		l.Checkpoints = c.Counts

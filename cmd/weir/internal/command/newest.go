@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -40,9 +41,9 @@ func (p *Program) openSnapshotOrNewest(ctx context.Context, path string) (*savep
 		return nil, fmt.Errorf("job %s has no snapshot that a restart would restore. A restart %s\nTo inspect another snapshot, pass its directory; to list the snapshots, run: weir checkpoints %s",
 			t.Job, nextStart(t.Next), t.Directory)
 	case t.Next.From == nil:
-		fmt.Fprintf(p.Stderr, "Using %s, the last snapshot of job %s, which has finished.\n", redact.URL(s.Path()), t.Job)
+		printable.Fprintf(p.Stderr, "Using %s, the last snapshot of job %s, which has finished.\n", redact.URL(s.Path()), t.Job)
 	default:
-		fmt.Fprintf(p.Stderr, "Using %s, the snapshot that a restart of job %s would restore.\n", redact.URL(s.Path()), t.Job)
+		printable.Fprintf(p.Stderr, "Using %s, the snapshot that a restart of job %s would restore.\n", redact.URL(s.Path()), t.Job)
 	}
 	return s, nil
 }

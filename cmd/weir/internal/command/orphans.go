@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/flink"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -73,7 +74,7 @@ func (p *Program) orphans(ctx context.Context, r *request, d disposeFlags) error
 		return p.writeJSON(list)
 	}
 	for _, k := range list.Kept {
-		fmt.Fprintf(p.Stderr, "weir: keep %s: %s\n", k.Path, k.Reason)
+		printable.Fprintf(p.Stderr, "weir: keep %s: %s\n", k.Path, k.Reason)
 	}
 	for _, at := range list.Orphans {
 		fmt.Fprintln(p.Stdout, at)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/engine/recovery"
 )
@@ -63,12 +64,12 @@ func (p *Program) neededBy(ctx context.Context, dir *directory, jobs []string, a
 }
 
 func writePruned(w io.Writer, r recovery.Pruned) {
-	fmt.Fprintf(w, "Job %s: deleted %s and %s.\n",
+	printable.Fprintf(w, "Job %s: deleted %s and %s.\n",
 		r.Job, humanize.Count(len(r.Deleted), "leftover checkpoint"), humanize.Count(r.SharedFiles, "shared file"))
 	for _, path := range r.Deleted {
-		fmt.Fprintf(w, "  deleted %s\n", path)
+		printable.Fprintf(w, "  deleted %s\n", path)
 	}
 	for _, kept := range r.Kept {
-		fmt.Fprintf(w, "  kept %s: %s\n", kept.Path, kept.Reason)
+		printable.Fprintf(w, "  kept %s: %s\n", kept.Path, kept.Reason)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // jsonEntry is a transaction in the JSON output.
@@ -69,7 +70,7 @@ func (p *Program) writeTransactions(all []txnInfo) {
 		}
 		fmt.Fprintf(p.Stdout, "Lineage %s", lineage)
 		if job != "" {
-			fmt.Fprintf(p.Stdout, ", job %s", job)
+			printable.Fprintf(p.Stdout, ", job %s", job)
 			if all[i].runs {
 				fmt.Fprint(p.Stdout, " (running)")
 			}

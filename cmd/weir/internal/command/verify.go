@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/savepoint"
 )
@@ -82,16 +83,16 @@ func (p *Program) writeReport(r *savepoint.Report) {
 	if n := len(r.Damage); n > 0 {
 		state = "corrupt, in " + humanize.Count(n, "place")
 	}
-	fmt.Fprintf(p.Stdout, "%s: %s. %s, %s, %d entries\n", r.Path, state, humanize.Count(r.Files, "data file"), humanize.BinarySize(r.Bytes), r.Entries)
+	printable.Fprintf(p.Stdout, "%s: %s. %s, %s, %d entries\n", r.Path, state, humanize.Count(r.Files, "data file"), humanize.BinarySize(r.Bytes), r.Entries)
 	for i, d := range r.Damage {
 		if i == maxProblemsShown {
 			fmt.Fprintf(p.Stdout, "  and %d more, which --output json lists\n", len(r.Damage)-i)
 			break
 		}
-		fmt.Fprintf(p.Stdout, "  %s\n", d)
+		printable.Fprintf(p.Stdout, "  %s\n", d)
 	}
 	for _, u := range r.Unread {
-		fmt.Fprintf(p.Stdout, "  only checksums were compared: %s\n", u)
+		printable.Fprintf(p.Stdout, "  only checksums were compared: %s\n", u)
 	}
 }
 
@@ -108,7 +109,7 @@ func (p *Program) progress() func(done, total int64) {
 			if percent == 100 {
 				end = "\r      \r"
 			}
-			fmt.Fprintf(p.Stderr, "\r%3d %%%s", percent, end)
+			fmt.Fprintf(p.rawStderr, "\r%3d %%%s", percent, end) // Stderr would escape the carriage returns.
 		}
 	}
 }
@@ -210,7 +211,7 @@ func (p *Program) showDifference(d savepoint.Difference) error {
 	if d.Key != nil {
 		name += " " + cell(d.Key)
 	}
-	_, err := fmt.Fprintf(p.Stdout, "%s %s\n", d.What, name)
+	_, err := fmt.Fprintf(p.Stdout, "%s %s\n", d.What, printable.Line(name))
 	if err == nil && d.Before != nil {
 		_, err = fmt.Fprintf(p.Stdout, "  - %s\n", cell(d.Before))
 	}
@@ -237,7 +238,7 @@ func (c *comparison) report(p *Program, output string) error {
 			if of.State != "" {
 				name += "/" + of.State
 			}
-			fmt.Fprintf(p.Stdout, "%s, %s: %d added, %d removed, %d changed\n", name, of.What, of.Added, of.Removed, of.Changed)
+			printable.Fprintf(p.Stdout, "%s, %s: %d added, %d removed, %d changed\n", name, of.What, of.Added, of.Removed, of.Changed)
 		}
 	}
 	if len(c.counts) > 0 {
