@@ -116,7 +116,8 @@ func LinesOf[T any](c codec.Codec[T], opts ...LineOption) Format[T] {
 }
 
 // JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON]. It warns
-// if a sample of the lines has one of the mistakes that [codec.StrictJSON] refuses.
+// if a sample of the lines has one of the mistakes that [codec.StrictJSON] refuses, and if any line
+// fills no field, as a total below the records does.
 //
 // Besides RFC 3339, a time.Time accepts the strings that [CSV] accepts without options, such as
 // "2026-03-04 10:00:00Z". A time without an offset is in UTC, with a warning.
@@ -253,7 +254,7 @@ func (r *decodedReader[T]) decodeAll(into *splitreader.Batch[T]) (bool, error) {
 	if !ok {
 		return false, err
 	}
-	r.sampler.Observe(r.lines...)
+	r.observe(into, r.lines)
 	for _, s := range r.spans {
 		into.Times = append(into.Times, connector.NoTimestamp)
 		into.Ends = append(into.Ends, s.end)
@@ -275,10 +276,16 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 			}
 			continue
 		}
-		r.sampler.Observe(line)
 		into.Append(v, connector.NoTimestamp, r.spans[i].end)
+		r.observe(into, r.lines[i:i+1])
 	}
 	return nil
+}
+
+// observe shows the sampler the lines from which the last values of the batch were decoded.
+func (r *decodedReader[T]) observe(into *splitreader.Batch[T], lines [][]byte) {
+	r.sampler.Observe(lines...)
+	r.sampler.ObserveZeros(&into.Vals, lines)
 }
 
 // decodeLine rewrites the times of a JSON line if the codec refuses them. A refusal costs much more

@@ -33,6 +33,31 @@ func TestJSONFieldsThatStayZero(t *testing.T) {
 	}
 }
 
+// The lines are not in the sample. Zero values whose members match do not warn, and do not hide a total.
+func TestTotalAmongManyJSONLines(t *testing.T) {
+	type sale struct {
+		Shop  string
+		Cents int64
+	}
+	oneByOne := LinesOf[sale](struct{ codec.Codec[sale] }{codec.JSON[sale]()})
+	const total = `{"total":1000,"count":200}` + "\n"
+	sales := strings.Repeat(`{"shop":"north","cents":5}`+"\n", 200)
+	zeros := `{"id":1,"cents":0}` + "\n" + `{"cents":0}` + "\n" + `{"Shop":""}` + "\n{}\nnull\n"
+	for content, want := range map[string]int{
+		sales + total: 1, sales + total + sales + total: 1, sales + zeros + total + zeros: 1, sales + zeros: 0,
+	} {
+		for _, log := range []string{
+			warningsOf(t, source(JSONLines[sale](), content)),
+			warningsOf(t, source(JSONLines[*sale](), content)),
+			warningsOf(t, source(oneByOne, content)),
+		} {
+			if strings.Count(log, "stays zero") != want || want > 0 && !strings.Contains(log, "total") {
+				t.Errorf("after the sales %q: logged %s", content[len(sales):], log)
+			}
+		}
+	}
+}
+
 func TestCSVNullValues(t *testing.T) {
 	type reading struct {
 		Name  string

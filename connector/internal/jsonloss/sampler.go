@@ -1,6 +1,7 @@
 package jsonloss
 
 import (
+	"bytes"
 	"reflect"
 
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
@@ -23,6 +24,11 @@ type Sampler struct {
 	warned  map[string]bool
 	// checked counts the samples since Start, and skip the documents before the next sample.
 	checked, skip int
+	// match is the quoted name of a member that filled a field in the last zero value that was examined.
+	match []byte
+	// foundUnmatched is true once ObserveZeros has found a document that fills no field. It then stops, because a scan
+	// of each such document would slow down an input that has many.
+	foundUnmatched bool
 }
 
 // Start begins an input whose documents are decoded into t.
@@ -31,6 +37,7 @@ func (s *Sampler) Start(t reflect.Type, warn func(message string)) {
 		s.typ = t
 		s.checker = jsonfields.NewChecker(t)
 		s.warned = map[string]bool{}
+		s.match, s.foundUnmatched = nil, false
 	}
 	s.warn, s.checked, s.skip = warn, 0, 0
 }
@@ -41,12 +48,7 @@ func (s *Sampler) Observe(documents ...[]byte) {
 		return
 	}
 	for s.skip < len(documents) {
-		for _, m := range s.checker.Check(documents[s.skip]) {
-			if !s.warned[m.Subject] {
-				s.warned[m.Subject] = true
-				s.warn("in a JSON record, " + m.Text + "; codec.StrictJSON refuses such records")
-			}
-		}
+		s.check(documents[s.skip])
 		documents, s.skip = documents[s.skip+1:], 0
 		s.checked++
 		if s.checked >= firstSamples {
@@ -54,4 +56,50 @@ func (s *Sampler) Observe(documents ...[]byte) {
 		}
 	}
 	s.skip -= len(documents)
+}
+
+// ObserveZeros finds a document that fills no field, such as a total below the records, even if it is not in the
+// sample. Such a document leaves its value zero, so only those of zero values are read. slice points to a slice that
+// ends with the values of the documents. ObserveZeros does nothing if s is nil.
+func (s *Sampler) ObserveZeros(slice any, documents [][]byte) {
+	if s == nil || !s.checker.HasFields() {
+		return
+	}
+	values := reflect.ValueOf(slice).Elem()
+	first := values.Len() - len(documents)
+	for i := 0; i < len(documents) && !s.foundUnmatched; i++ {
+		v := values.Index(first + i)
+		for v.Kind() == reflect.Pointer && !v.IsNil() {
+			v = v.Elem()
+		}
+		if v.IsZero() {
+			s.observeZero(documents[i])
+		}
+	}
+}
+
+func (s *Sampler) observeZero(document []byte) {
+	// An input can consist of zero values, such as {"failed":false}. A search costs much less than a scan of each.
+	if s.match != nil && bytes.Contains(document, s.match) {
+		return
+	}
+	if name, ok := s.checker.FirstMatch(document); ok {
+		s.match = append(s.match[:0], '"')
+		s.match = append(s.match, name...)
+		s.match = append(s.match, '"')
+		return
+	}
+	s.foundUnmatched = s.check(document)
+}
+
+// check warns of the new mistakes in a document, and reports whether it has any mistake.
+func (s *Sampler) check(document []byte) bool {
+	mistakes := s.checker.Check(document)
+	for _, m := range mistakes {
+		if !s.warned[m.Subject] {
+			s.warned[m.Subject] = true
+			s.warn("in a JSON record, " + m.Text + "; codec.StrictJSON refuses such records")
+		}
+	}
+	return len(mistakes) > 0
 }

@@ -120,16 +120,12 @@ func (c *Checker) object(s *scanner, depth int) {
 	var buffer [64]byte
 	for s.advance(1); s.more(); {
 		name := s.name()
-		i, ok := c.exact[string(name)]
-		if !ok {
-			i = slices.IndexFunc(c.fields, func(f field) bool { return bytes.EqualFold(name, []byte(f.name)) })
-		}
-		if i >= 0 {
+		if i := c.fieldOf(name); i >= 0 {
 			filled = append(filled, i)
 			c.fields[i].value.value(s, depth+1)
 			continue
 		}
-		if i, ok = c.folded[string(appendFolded(buffer[:0], name))]; ok {
+		if i, ok := c.folded[string(appendFolded(buffer[:0], name))]; ok {
 			if similar == nil {
 				similar = make([][]byte, len(c.fields))
 			}
@@ -145,6 +141,32 @@ func (c *Checker) object(s *scanner, depth int) {
 	if depth == 0 && len(filled) == 0 && similar == nil {
 		c.reportUnmatched(s, start)
 	}
+}
+
+// fieldOf returns the index of the field that a member fills, or -1.
+func (c *Checker) fieldOf(name []byte) int {
+	if i, ok := c.exact[string(name)]; ok {
+		return i
+	}
+	return slices.IndexFunc(c.fields, func(f field) bool { return bytes.EqualFold(name, []byte(f.name)) })
+}
+
+// HasFields reports whether the type is a struct whose fields are filled by the members of a document.
+func (c *Checker) HasFields() bool { return c != nil && len(c.fields) > 0 }
+
+// FirstMatch returns the name of the first member of a valid document that fills a field. ok is false if there is
+// none. The name may alias the document.
+func (c *Checker) FirstMatch(document []byte) (name []byte, ok bool) {
+	s := scanner{rest: document}
+	if !c.HasFields() || s.peek() != '{' {
+		return nil, false
+	}
+	for s.advance(1); s.more(); s.skip() {
+		if name = s.name(); c.fieldOf(name) >= 0 {
+			return name, true
+		}
+	}
+	return nil, false
 }
 
 // reportUnmatched reports an object that fills no field, unless the object is empty.
