@@ -96,7 +96,7 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 		options = append(options, tags...)
 	} else {
 		e.convertWith(f.conversion, w, options)
-		return e, nil
+		return e, releaseBuffers(e.rows.ColumnWriters())
 	}
 	rows := pq.NewGenericWriter[T](w, options...)
 	e.rows, e.write = rows, func(records []T) (int, error) {
@@ -106,7 +106,25 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 	if _, err := rows.Write(nil); err != nil {
 		return nil, err
 	}
-	return e, nil
+	return e, releaseBuffers(rows.ColumnWriters())
+}
+
+// releaseBuffers makes the buffers of a new writer grow with their data. At its first write, a column reserves a whole
+// page of 256 KiB, so one row of 100 columns would take 26 MB that Buffered does not count. Close releases that
+// buffer, and the column remains usable.
+//
+// A lower pq.PageBufferSize would also save that memory, but small pages compress badly: a file with 100 columns of
+// text grows by a third.
+func releaseBuffers(columns []*pq.ColumnWriter) error {
+	for _, c := range columns {
+		if _, err := c.WriteRowValues(nil); err != nil {
+			return err
+		}
+		if err := c.Close(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // convertWith makes the encoder write a converted copy of each record.
@@ -129,6 +147,7 @@ func (e *encoder[T]) convertWith(c conversion, w io.Writer, options []pq.WriterO
 type encoder[T any] struct {
 	rows interface {
 		Schema() *pq.Schema
+		ColumnWriters() []*pq.ColumnWriter
 		Size() int64
 		Flush() error
 		Close() error
