@@ -149,7 +149,7 @@ func storeEncoded(acc, buffer *[]byte, left, right *nested, a, b erased.Ref) err
 	if err != nil {
 		return err
 	}
-	binary.LittleEndian.PutUint32(out, uint32(len(out)-accformat.PairHeader))
+	binary.LittleEndian.PutUint32(out, accformat.Length(len(out)-accformat.PairHeader))
 	if out, err = right.append(out, b); err != nil {
 		return err
 	}
@@ -170,11 +170,11 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) storeInPlace(dst []byte, a *AccA, b *
 		p.right.write(dst[end:], b)
 		return dst
 	}
-	out := dst[:0]
+	out, header := dst[:0], accformat.Length(sizeA)
 	if len(dst) > 0 {
 		out = make([]byte, 0, 2*(end+sizeB))
 	}
-	out = binary.LittleEndian.AppendUint32(out, uint32(sizeA))
+	out = binary.LittleEndian.AppendUint32(out, header)
 	out, _ = p.left.part.append(out, erased.RefTo(a)) // Only an encoded part can fail.
 	out, _ = p.right.part.append(out, erased.RefTo(b))
 	return out

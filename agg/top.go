@@ -74,7 +74,7 @@ func (t *topN[T]) Add(acc *[]byte, in T) error {
 
 // setLength writes the length of the record into the entry that fills e.
 func (t *topN[T]) setLength(e []byte) {
-	length := uint32(len(e) - entryHeader)
+	length := accformat.LengthUpTo(len(e)-entryHeader, revisedBit-1)
 	if t.codec.revised() {
 		length |= revisedBit
 	}

@@ -26,7 +26,12 @@ func (t *Task) recovered(err *error) {
 // Abort fails the task before it passes on another batch or barrier. The engine calls it, on the
 // stage's goroutine, before it panics with err under user code, which could recover the panic.
 func (c *Context) Abort(err error) {
-	if t := c.task; t != nil && t.aborted == nil {
+	switch t := c.task; {
+	case t == nil || t.aborted != nil:
+	case errors.Is(err, memory.ErrTooLarge):
+		// The operator is named here, because none of its user code may be running.
+		t.aborted = fmt.Errorf("%s, operator %q: %w", t.where(), c.Operator, err)
+	default:
 		t.aborted = t.panicked(err, true)
 	}
 }
@@ -39,15 +44,20 @@ func (c *Context) Aborted() error {
 	return c.task.aborted
 }
 
-// panicked converts a panic into an error. The state backend panics if its memory is exhausted or
-// its disk fails, because the current record cannot be completed. Those errors need no stack trace.
+func (t *Task) where() string { return fmt.Sprintf("stage %s, subtask %d", t.ID.Stage, t.ID.Subtask) }
+
+// panicked converts a panic into an error. The state backend panics if its memory is exhausted, its disk fails
+// or a value is too large, because the current record cannot be completed. Those errors need no stack trace.
 func (t *Task) panicked(p any, inEngine bool) error {
-	where := fmt.Sprintf("stage %s, subtask %d", t.ID.Stage, t.ID.Subtask)
+	where := t.where()
 	cause, _ := p.(error)
 	if errors.Is(cause, memory.ErrBudget) || errors.Is(cause, heap.ErrTier) {
 		return fmt.Errorf("%s: %w", where, cause)
 	}
-	err := fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+	err := cause
+	if !errors.Is(cause, memory.ErrTooLarge) {
+		err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+	}
 	// If several operators of the chain run user code, the last was called by the others.
 	for _, c := range slices.Backward(t.Contexts) {
 		if c.running == nil {

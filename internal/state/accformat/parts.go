@@ -26,7 +26,7 @@ func SplitPair(src []byte) (first, second []byte, err error) {
 
 // JoinPair appends the accumulator of a pair with two encoded parts.
 func JoinPair(dst, first, second []byte) []byte {
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(first)))
+	dst = binary.LittleEndian.AppendUint32(dst, Length(len(first)))
 	return append(append(dst, first...), second...)
 }
 
@@ -50,6 +50,6 @@ func CutFlat(src []byte) (member, rest []byte, ok bool) {
 
 // AppendFlat appends the header and the bytes of a flat member. The caller must add the unused capacity.
 func AppendFlat(dst, member []byte, capacity int) []byte {
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(member)))
-	return append(binary.LittleEndian.AppendUint32(dst, uint32(capacity)), member...)
+	dst = binary.LittleEndian.AppendUint32(dst, Length(len(member)))
+	return append(binary.LittleEndian.AppendUint32(dst, Length(capacity)), member...)
 }

@@ -138,8 +138,8 @@ func (l Ranking) Insert(n, at int, score, record []byte) Ranking {
 	size, end := rankEntryHeader+len(score)+len(record), len(l)
 	l = slices.Grow(l, size)[:end+size]
 	copy(l[at+size:], l[at:end])
-	binary.LittleEndian.PutUint32(l[at:], uint32(len(score)))
-	binary.LittleEndian.PutUint32(l[at+4:], uint32(len(record)))
+	binary.LittleEndian.PutUint32(l[at:], Length(len(score)))
+	binary.LittleEndian.PutUint32(l[at+4:], Length(len(record)))
 	copy(l[at+rankEntryHeader:], score)
 	copy(l[at+rankEntryHeader+len(score):], record)
 	return l

@@ -2,6 +2,8 @@ package cell
 
 import (
 	"encoding/binary"
+	"fmt"
+	"math"
 	"math/bits"
 	"unsafe"
 
@@ -70,6 +72,7 @@ func (c *List) adopt() {
 	}
 	c.plain = !c.Raw || c.Place.layout.Plain() && c.Head+c.Place.layout.Size() == c.stride
 	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
+	c.Place.state = c.Field.Name
 	c.Field.Format.Size, c.Field.ItemSize = 0, c.Place.Format.Size
 	c.Field.Append = c.appendTo
 	c.Field.Load = c.load
@@ -142,13 +145,21 @@ func (c *List) extend(p entry.Ptr, a *memory.Arena, n, size int) unsafe.Pointer 
 		*s = ListSlot{Block: a.Alloc(size)}
 		*entry.Bits(p) |= c.Field.Bit
 	}
+	if uint64(s.Count)+uint64(n) > math.MaxUint32 {
+		a.Fail(fmt.Errorf("state %q: %w: a list in memory has at most %d elements; %s",
+			c.Field.Name, memory.ErrTooLarge, uint32(math.MaxUint32), memory.SplitByKey))
+	}
 	used := int(s.Used)
 	if used == 0 && c.TTL.On() {
 		*c.skipped(p) = 0
 	}
 	b := a.Bytes(s.Block, 0)
 	if used+size > cap(b) {
-		h := a.Alloc(max(2*used, used+size))
+		if int64(used+size) > memory.MaxBlockBytes {
+			c.Place.failTooLarge(a, "a list", used+size)
+		}
+		doubled := int(min(2*int64(used), memory.MaxBlockBytes))
+		h := a.Alloc(max(doubled, used+size))
 		b = a.Bytes(h, 0)
 		copy(b[:used], a.Bytes(s.Block, used))
 		a.Free(s.Block)

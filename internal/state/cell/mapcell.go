@@ -71,6 +71,7 @@ func (c *Map[K]) adopt() {
 	c.Field.Format = c.Place.Format
 	c.Field.Key = c.key.Format
 	c.Field.Type = c.Place.Type
+	c.Place.state = c.Field.Name
 	c.Field.Format.Size, c.Field.ItemSize = 0, c.Place.Format.Size
 	c.Field.Load, c.Field.Clear = c.load, c.clear
 	c.Field.Convert, c.Field.Patcher = c.convert, mapPatcher{&c.cell, &c.Maps}

@@ -49,6 +49,8 @@ type Placement struct {
 	packed *avroplan.Packed
 	// interner is nil unless the slot holds one of its handles in place of a memory.ByteString.
 	interner *memory.Interner
+	// state is the name of the state, for errors.
+	state string
 }
 
 // inByteString returns the placement of values that are stored as a memory.ByteString.
@@ -108,6 +110,8 @@ func (f *Placement) stored(p unsafe.Pointer, v memory.View) []byte {
 // store is the inverse of stored for a slot of some width. held is true if the slot already holds a value.
 func (f *Placement) store(p unsafe.Pointer, width uintptr, a *memory.Arena, held bool, b []byte) {
 	switch {
+	case int64(len(b)) > memory.MaxBlockBytes:
+		f.failTooLarge(a, "a value", len(b))
 	case f.interner != nil:
 		h := f.interner.Add(a, b)
 		if held {
@@ -119,6 +123,13 @@ func (f *Placement) store(p unsafe.Pointer, width uintptr, a *memory.Arena, held
 	default:
 		memory.ByteStringAt(p).Init(a, b, width)
 	}
+}
+
+// failTooLarge fails the store because a part of the state exceeds a block. The arena's own error could not name the
+// state.
+func (f *Placement) failTooLarge(a *memory.Arena, part string, size int) {
+	part = fmt.Sprintf("%s of state %q", part, f.state)
+	a.Fail(memory.TooLarge(part, int64(size), memory.MaxBlockBytes, memory.SplitByKey))
 }
 
 // drop frees the memory that a slot's value owns.

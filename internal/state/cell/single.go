@@ -33,6 +33,7 @@ func (c *Single) pack(p Packing) {
 // adopt completes the field for the representation.
 func (c *Single) adopt() {
 	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
+	c.Place.state = c.Field.Name
 	if c.TTL.On() {
 		c.at = timeSize
 		c.Field.Expire, c.Field.Prune = c.expire, c.TTL.pruneValue

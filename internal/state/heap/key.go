@@ -110,7 +110,8 @@ func (c *core) storeKey(p entry.Ptr, i int) {
 			return
 		}
 		r := (*longKey)(k)
-		*r = longKey{longText, c.arena.Alloc(len(s)), uint32(len(s))}
+		length := c.arena.Length32("a key", len(s))
+		*r = longKey{longText, c.arena.Alloc(len(s)), length}
 		copy(c.arena.Bytes(r.block, len(s)), s)
 	}
 }

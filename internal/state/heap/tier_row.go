@@ -50,6 +50,12 @@ func (c *Cache) appendFields(dst []byte, p entry.Ptr, v memory.View, patched, si
 		if present&f.Bit == 0 {
 			continue
 		}
+		// A copy of a value that is too large could exhaust the memory before the value is refused.
+		if f.Stored != nil {
+			if err := checkRowValue(len(f.Stored(p, v))); err != nil {
+				return nil, fmt.Errorf("state %q: %w", f.Name, err)
+			}
+		}
 		start := len(dst)
 		if f.Format.Size == 0 {
 			dst = append(dst, 0, 0, 0, 0)
@@ -68,6 +74,10 @@ func (c *Cache) appendFields(dst []byte, p entry.Ptr, v memory.View, patched, si
 		} else if err := checkSize(f, len(dst)-start); err != nil {
 			return nil, fmt.Errorf("state %q: %w", f.Name, err)
 		}
+		if size := int64(len(dst)); size > entry.MaxRowBytes {
+			return nil, memory.TooLarge(fmt.Sprintf("state %q, with the earlier states of its key,", f.Name),
+				size, entry.MaxRowBytes, entry.RowRemedy)
+		}
 		if _, ok := domainOf(f.Kind); ok {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64((*timers)(f.At(p)).ref))
 		}
@@ -84,8 +94,8 @@ func checkRowValue(size int) error {
 	if size <= maxRowValue {
 		return nil
 	}
-	return fmt.Errorf("a value of one key takes %d bytes; the lsm backend stores at most %d per state and key: "+
-		"split the state by making another field part of the key, or use the heap backend", size, maxRowValue)
+	return fmt.Errorf("a value of one key takes %d bytes; the lsm backend stores at most %d per state and key: %s",
+		size, maxRowValue, entry.RowRemedy)
 }
 
 var errRow = errors.New("malformed row")

@@ -2,12 +2,15 @@ package heap
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 	"testing"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/untouched"
 )
 
 // noTier is a tier that is never called.
@@ -71,4 +74,38 @@ func TestRowValueTooLarge(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "1073741825 bytes") || !strings.Contains(err.Error(), "part of the key") {
 		t.Errorf("error %v", err)
 	}
+}
+
+// rowOfFields encodes a row in which all fields are present.
+func rowOfFields(dst []byte, fields ...*entry.Field) error {
+	var words [8]uint64
+	p := entry.Ptr(unsafe.Pointer(&words))
+	for i, f := range fields {
+		f.Bit = 1 << i
+		*entry.Bits(p) |= f.Bit
+	}
+	_, err := (&Cache{store: &core{fields: fields}}).appendRow(dst, p, memory.View{})
+	return err
+}
+
+func TestValueThatIsTooLargeIsNotCopied(t *testing.T) {
+	value := untouched.Bytes(t, maxRowValue+1)
+	err := rowOfFields(nil, &entry.Field{
+		Name:   "blob",
+		Stored: func(entry.Ptr, memory.View) []byte { return value },
+		Append: func([]byte, entry.Ptr, memory.View) ([]byte, error) { return nil, errors.New("copied") },
+	})
+	expect.Error(t, err, `state "blob"`, "at most 1073741824", "heap backend")
+}
+
+func TestStatesOfAKeyThatExceedARow(t *testing.T) {
+	largest := func(name string) *entry.Field {
+		return &entry.Field{Name: name, Append: func(dst []byte, _ entry.Ptr, _ memory.View) ([]byte, error) {
+			return dst[:len(dst)+maxRowValue], nil
+		}}
+	}
+	room := untouched.Bytes(t, 5<<30)[:0]
+	expect.NoError(t, rowOfFields(room, largest("a"), largest("b"), largest("c")))
+	err := rowOfFields(room, largest("a"), largest("b"), largest("c"), largest("d"))
+	expect.Error(t, err, `state "d"`, "the limit is 4293918720", "heap backend")
 }

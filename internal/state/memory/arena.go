@@ -2,7 +2,6 @@ package memory
 
 import (
 	"errors"
-	"fmt"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/invariants"
@@ -22,6 +21,8 @@ const (
 	firstBytes = 4 << 10
 	// maxChunks is the number of chunks that a handle can address.
 	maxChunks = 1 << (32 - chunkShift)
+	// maxBlockUnits is the size of the largest block, 32 GiB. Twice that would not fit the header.
+	maxBlockUnits = maxChunks / 2 * chunkUnits
 	// maxSmall is the largest block, in units, that shares a chunk.
 	maxSmall = chunkUnits / 2
 	// headerBytes is the size of the header before the bytes of a block.
@@ -149,8 +150,8 @@ func (a *Arena) Alloc(n int) Handle {
 	want := uint64(max(n, 1)+headerBytes+unit-1) / unit
 	// A large block has a run of its own, which consists of whole chunks.
 	if want > maxSmall {
-		if want = (want + chunkUnits - 1) &^ (chunkUnits - 1); want > maxChunks/2*chunkUnits {
-			a.Fail(fmt.Errorf("memory: cannot allocate a block of %d bytes; the limit for one block is 32 GiB", n))
+		if want = (want + chunkUnits - 1) &^ (chunkUnits - 1); want > maxBlockUnits {
+			a.Fail(TooLarge("a block of state memory", int64(n), MaxBlockBytes, SplitByKey))
 		}
 	}
 	class, units := sizeClass(uint32(want))

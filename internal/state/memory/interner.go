@@ -2,7 +2,6 @@ package memory
 
 import (
 	"bytes"
-	"fmt"
 	"hash/maphash"
 	"math"
 	"unsafe"
@@ -65,11 +64,9 @@ func (in *Interner) Add(a *Arena, b []byte) Handle {
 			return h
 		}
 	}
-	if uint64(len(b)) > math.MaxUint32 {
-		a.Fail(fmt.Errorf("memory: a key of %d bytes is too long; use a shorter key", len(b)))
-	}
+	length := a.Length32("a key", len(b))
 	h := a.Alloc(internedSize + len(b))
-	*a.interned(h) = interned{users: 1, next: *chain, length: uint32(len(b))}
+	*a.interned(h) = interned{users: 1, next: *chain, length: length}
 	copy(a.Bytes(h, internedSize+len(b))[internedSize:], b)
 	*chain = h
 	in.blocks++

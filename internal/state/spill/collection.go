@@ -3,8 +3,10 @@ package spill
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -87,12 +89,21 @@ func (c *collection) Add(p entry.Ptr, piece []byte) {
 		r, elements = c.cutRow(elements, h.seq)
 		s.floors[name{group, h.id}].added(r.Position)
 		c.noteWrite(r)
-		s.put(group, h.id, r)
+		c.put(group, h.id, r)
 	}
 	c.setHead(p, h)
 	if c.field.TTL {
 		s.added += count
 	}
+}
+
+// put writes a row of the collection with an id.
+func (c *collection) put(group int, id uint64, r entry.Row) {
+	if size := int64(len(r.Position)) + int64(len(r.Piece)); size > entry.MaxRowBytes {
+		part := fmt.Sprintf("an element of state %q", c.field.Name)
+		c.store.Arena.Fail(memory.TooLarge(part, size, entry.MaxRowBytes, "split the element, or use the heap backend"))
+	}
+	c.store.put(group, id, r)
 }
 
 // labelOf returns the label of an element of the shape Runs or Timeline.
@@ -135,7 +146,7 @@ func (c *collection) Replace(p entry.Ptr, old entry.Row, piece []byte) {
 		s.floors[name{s.groupOf(p), h.id}].removed(old.Position)
 		s.remove(s.groupOf(p), h.id, old)
 	} else {
-		s.put(s.groupOf(p), h.id, entry.Row{Position: old.Position, Seq: old.Seq, Piece: piece})
+		c.put(s.groupOf(p), h.id, entry.Row{Position: old.Position, Seq: old.Seq, Piece: piece})
 	}
 	h.count += uint64(after - before)
 	if h.count == 0 {

@@ -10,6 +10,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+
+	"github.com/weirstream/weir/internal/state/accformat"
 )
 
 // Fanout is the number of children of a new node and of rows of a new leaf. Twice as many are split.
@@ -175,7 +177,7 @@ const childHeader = 8 + 4 + 4
 func (c child) appendTo(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(c.id))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.first)))
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.acc)))
+	dst = binary.LittleEndian.AppendUint32(dst, accformat.Length(len(c.acc)))
 	return append(append(dst, c.first...), c.acc...)
 }
 

@@ -167,12 +167,15 @@ func (rs *Rows) OpenBytes(i int) []byte {
 	return r.bytes(a)
 }
 
+// flatAccumulator names the bytes of a bytesRef in an error.
+const flatAccumulator = "the accumulator of one key and window"
+
 // KeepBytes stores b as the flat accumulator of the row that OpenBytes has opened.
 func (rs *Rows) KeepBytes(i int, b []byte) {
 	r, a := (*bytesRef)(rs.Write(i)), rs.cur.Arena
 	switch {
 	case r.block != 0 && cap(b) > 0 && unsafe.Pointer(unsafe.SliceData(b)) == a.At(r.block):
-		r.len = uint32(len(b))
+		r.len = a.Length32(flatAccumulator, len(b))
 	case r.block != 0:
 		r.replace(a, b, len(b)+len(b)/2)
 	case len(b) > 0:
@@ -193,7 +196,8 @@ func (r *bytesRef) bytes(a *memory.Arena) []byte {
 // replace copies b, which may point into the old block, to a new block of at least size bytes.
 func (r *bytesRef) replace(a *memory.Arena, b []byte, size int) {
 	old := r.block
-	*r = bytesRef{a.Alloc(max(size, 1)), uint32(len(b))}
+	length := a.Length32(flatAccumulator, len(b))
+	*r = bytesRef{a.Alloc(max(size, 1)), length}
 	copy(r.bytes(a), b)
 	a.Free(old)
 }

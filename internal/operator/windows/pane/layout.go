@@ -154,12 +154,15 @@ func (s *Store) openFlat(r unsafe.Pointer, a *memory.Arena) erased.Ref {
 	return s.acc
 }
 
+// flatAccumulator names the bytes of a bytesRef in an error.
+const flatAccumulator = "the accumulator of one key and window"
+
 // keep stores the bytes of the open slice, which may have outgrown their block.
 func (s *Store) keep(a *memory.Arena) {
 	t, b := s.open, *bytesOf(s.acc)
 	*bytesOf(s.acc) = nil
 	if t.block != 0 && cap(b) > 0 && unsafe.SliceData(b) == unsafe.SliceData(a.Bytes(t.block, 1)) {
-		t.len = uint32(len(b))
+		t.len = a.Length32(flatAccumulator, len(b))
 		return
 	}
 	old := t.block
@@ -182,6 +185,7 @@ func (t *bytesRef) bytes(a *memory.Arena) []byte {
 
 // set copies b to a new block of at least size bytes.
 func (t *bytesRef) set(a *memory.Arena, b []byte, size int) {
-	*t = bytesRef{a.Alloc(max(size, 1)), uint32(len(b))}
+	length := a.Length32(flatAccumulator, len(b))
+	*t = bytesRef{a.Alloc(max(size, 1)), length}
 	copy(a.Bytes(t.block, len(b)), b)
 }
