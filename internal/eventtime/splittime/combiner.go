@@ -9,7 +9,9 @@ package splittime
 // is End. While some channels are idle and none is active, the operator is idle and the output does
 // not advance.
 type Combiner struct {
+	// channels and index change together, in set.
 	channels []channel
+	index    channelIndex
 	output   int64
 	idle     bool
 }
@@ -19,6 +21,8 @@ type channel struct {
 	state     channelState
 	// behind marks an active channel that has not caught up yet.
 	behind bool
+	// paused and drained belong to a Tracker, and do not affect the output; see Align and SlowestWithBacklog.
+	paused, drained bool
 }
 
 type channelState uint8
@@ -42,11 +46,30 @@ type Change struct {
 // NewCombiner returns a combiner of n channels, all active and without a
 // watermark.
 func NewCombiner(n int) *Combiner {
-	c := &Combiner{channels: make([]channel, n), output: None}
-	for i := range c.channels {
-		c.channels[i].watermark = None
+	c := &Combiner{output: None}
+	for range n {
+		c.set(c.grow(), channel{watermark: None})
 	}
 	return c
+}
+
+// grow adds a channel that is gone, and returns its number.
+func (c *Combiner) grow() int {
+	c.channels = append(c.channels, channel{state: gone})
+	return len(c.channels) - 1
+}
+
+// set replaces channel i without recomputing the output.
+func (c *Combiner) set(i int, ch channel) {
+	c.index.update(i, c.channels[i], ch)
+	c.channels[i] = ch
+}
+
+// setState changes the state of channel i without recomputing the output. behind applies to an active channel.
+func (c *Combiner) setState(i int, state channelState, behind bool) {
+	ch := c.channels[i]
+	ch.state, ch.behind = state, behind
+	c.set(i, ch)
 }
 
 // Watermark returns the current output.
@@ -71,8 +94,10 @@ func (c *Combiner) Advance(i int, watermark int64) Change {
 
 // raise records a channel's watermark without recomputing the output.
 func (c *Combiner) raise(i int, watermark int64) {
-	if ch := &c.channels[i]; watermark > ch.watermark {
+	if ch := c.channels[i]; watermark > ch.watermark {
 		ch.watermark = watermark
+		ch.behind = ch.behind && watermark < c.output
+		c.set(i, ch)
 	}
 }
 
@@ -82,7 +107,7 @@ func (c *Combiner) SetIdle(i int) Change {
 	if ch.state != active {
 		return Change{}
 	}
-	ch.state = idle
+	c.setState(i, idle, false)
 	return c.recompute(ch.watermark == c.output)
 }
 
@@ -92,17 +117,15 @@ func (c *Combiner) SetActive(i int) Change {
 	if ch.state != idle {
 		return Change{}
 	}
-	ch.state, ch.behind = active, ch.watermark < c.output
+	c.setState(i, active, ch.watermark < c.output)
 	return c.recompute(false)
 }
 
 // Ended marks channel i as ended, whether it was active or idle.
 func (c *Combiner) Ended(i int) Change {
 	change := c.leave(i)
-	for _, ch := range c.channels {
-		if ch.state != gone {
-			return change
-		}
+	if c.index.active+c.index.idle > 0 {
+		return change
 	}
 	change.Advanced = change.Advanced || c.output < End
 	c.output = End
@@ -113,7 +136,7 @@ func (c *Combiner) Ended(i int) Change {
 func (c *Combiner) leave(i int) Change {
 	ch := &c.channels[i]
 	held := ch.state == active && ch.watermark == c.output
-	ch.state = gone
+	c.setState(i, gone, false)
 	return c.recompute(held)
 }
 
@@ -121,29 +144,13 @@ func (c *Combiner) leave(i int) Change {
 // idle or ended. If no other channel is active, the output then advances to the highest watermark
 // of the idle channels before it stops.
 func (c *Combiner) recompute(flush bool) Change {
-	lowest, furthest := End, None
-	someActive := false
-	someIdle := false
-	counted := false
-	for i := range c.channels {
-		ch := &c.channels[i]
-		switch ch.state {
-		case active:
-			someActive = true
-			ch.behind = ch.behind && ch.watermark < c.output
-			if !ch.behind {
-				counted, lowest = true, min(lowest, ch.watermark)
-			}
-		case idle:
-			someIdle, furthest = true, max(furthest, ch.watermark)
-		}
-	}
+	someActive, someIdle := c.index.active > 0, c.index.idle > 0
 	to := c.output
-	switch {
-	case counted:
+	switch lowest := c.index.counted.lowest(); {
+	case lowest != absent:
 		to = max(to, lowest)
 	case flush && !someActive && someIdle:
-		to = max(to, furthest)
+		to = max(to, c.index.highestIdle())
 	}
 	nowIdle := someIdle && !someActive
 	change := Change{Advanced: to > c.output, Switched: nowIdle != c.idle}

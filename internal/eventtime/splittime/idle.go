@@ -1,6 +1,24 @@
 package splittime
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/base/amortize"
+)
+
+// idleClocks is what the idle clocks of all splits share.
+type idleClocks struct {
+	// ticked is the time of the last Tick, if hasTicked is true.
+	ticked    int64
+	hasTicked bool
+	// running is the total time in milliseconds during which the source was free to emit.
+	running int64
+	passes  amortize.Schedule
+	// passedAt is the time of the last Tick with a pass.
+	passedAt int64
+	// areStale is true if the last Tick has made no pass. haveMoved is true from a pass until the next Advance.
+	areStale, haveMoved bool
+}
 
 // Confirm sets the function that Tick calls to learn whether a split has nothing to read; see
 // connector.CatchUpReporter for its contract. Without the function, or if it returns ok == false, a
@@ -14,19 +32,35 @@ func (s *Tracker) Confirm(caughtUp func(split string) (at time.Time, ok bool)) {
 // back-pressure or paused by alignment counts for no split. If a split delivered records between
 // two ticks, its quiet time starts at the second tick. If the function set by Confirm answers for a
 // split, the split's clock follows those answers instead of now and running.
+//
+// With many splits, not every call moves their clocks. A split then falls idle later, by up to amortize.MaxDelay for
+// the beginning of its quiet time and again for the end, but never earlier.
 func (s *Tracker) Tick(now int64, running bool) {
-	passed := now - s.ticked
-	if !s.hasTicked || !running {
+	c := &s.clocks
+	passed := now - c.ticked
+	if !c.hasTicked || !running {
 		passed = 0
 	}
-	s.ticked, s.hasTicked = now, true
-	if len(s.order) == 0 {
-		s.tick(s.placeholder, passed)
+	c.ticked, c.hasTicked = now, true
+	c.running += passed
+	if s.Len() == 0 {
 		s.withoutSplits += passed
 	}
+	if s.QuietTimeout() == 0 {
+		return
+	}
+	if s.Len() == 0 {
+		s.tick(s.placeholder)
+	}
 	s.wakeLagging()
-	for _, sp := range s.busy {
-		s.tick(sp, passed)
+	isOverdue := now-c.passedAt >= amortize.MaxDelay.Milliseconds() // The caller's clock may be a virtual one.
+	c.areStale = !c.passes.Due(s.busy.Len()) && !isOverdue
+	if c.areStale {
+		return
+	}
+	c.passedAt, c.haveMoved = now, true
+	for _, sp := range s.busy.All() {
+		s.tick(sp)
 	}
 }
 
@@ -37,21 +71,19 @@ const idleCheckInterval = 100 * time.Millisecond
 // wakeLagging makes an idle split hold event time again when its reader no longer
 // confirms that the split is empty.
 func (s *Tracker) wakeLagging() {
-	if s.caughtUp == nil || len(s.busy) == len(s.order) || time.Since(s.idleChecked) < idleCheckInterval {
+	if s.caughtUp == nil || s.busy.Len() == s.Len() || time.Since(s.idleChecked) < idleCheckInterval {
 		return
 	}
 	s.idleChecked = time.Now()
-	for _, sp := range s.order {
-		c := &s.combined.channels[sp.channel]
-		if c.state != idle {
+	for _, sp := range s.splits.All() {
+		if s.combined.channels[sp.channel].state != idle {
 			continue
 		}
 		if at, ok := s.caughtUp(sp.id); ok && at.IsZero() {
-			c.state = active
-			c.behind = false
+			s.combined.setState(sp.channel, active, false)
 			sp.quiet = 0
-			sp.confirmed = at
-			s.busy = append(s.busy, sp)
+			sp.stopClock(s.clocks.running)
+			s.busy.Set(sp.channel, sp)
 		}
 	}
 	s.combined.recompute(false)
@@ -66,15 +98,17 @@ func (s *Tracker) IsQuiet(id string) bool {
 	return !sp.sawRecords && sp.quiet >= s.QuietTimeout()
 }
 
-func (s *Tracker) tick(sp *split, passed int64) {
+// tick moves the clock of a split by the time since its last tick.
+func (s *Tracker) tick(sp *split) {
 	timeout := s.QuietTimeout()
+	passed := s.clocks.running - sp.countedTo
+	sp.countedTo = s.clocks.running
 	switch {
-	case timeout == 0:
 	case sp.sawRecords:
 		sp.quiet = 0
 		sp.sawRecords = false
 		sp.confirmed = time.Time{}
-	case sp.paused:
+	case s.isPaused(sp):
 		sp.confirmed = time.Time{}
 	default:
 		if s.caughtUp != nil {
@@ -86,6 +120,12 @@ func (s *Tracker) tick(sp *split, passed int64) {
 		sp.quiet += passed
 		sp.unconfirmed += passed
 	}
+}
+
+// stopClock keeps the time up to now, which is idleClocks.running, from counting as quiet time.
+func (sp *split) stopClock(now int64) {
+	sp.countedTo = now
+	sp.confirmed = time.Time{}
 }
 
 // confirm moves the clock of a split to the time of its reader's last confirmation.
@@ -115,7 +155,7 @@ func (sp *split) confirm(at time.Time, timeout int64) {
 // between Tick and Advance, with the wall clock in milliseconds.
 func (s *Tracker) FollowWallClock(wall int64) {
 	lag := s.strategy.WallLag
-	if lag == 0 {
+	if lag == 0 || s.clocks.areStale { // A stale clock may belong to a split that has records waiting.
 		return
 	}
 	var elapsed int64
@@ -123,7 +163,7 @@ func (s *Tracker) FollowWallClock(wall int64) {
 		elapsed = wall - s.wall
 	}
 	s.wall, s.hasFollowed = wall, true
-	for _, sp := range s.busy {
+	for _, sp := range s.busy.All() {
 		quietAt := wall
 		if !sp.confirmed.IsZero() {
 			quietAt -= time.Since(sp.confirmed).Milliseconds()
@@ -131,7 +171,7 @@ func (s *Tracker) FollowWallClock(wall int64) {
 			sp.quiet = 0 // The reader was not polled for a while, so records may be waiting.
 		}
 		sp.unconfirmed = 0
-		if !sp.sawRecords && !sp.paused && sp.quiet >= lag {
+		if !sp.sawRecords && !s.isPaused(sp) && sp.quiet >= lag {
 			s.advance(sp, quietAt-lag-1)
 		}
 	}
@@ -143,20 +183,11 @@ func (s *Tracker) FollowWallClock(wall int64) {
 // watermark is the highest of the idle splits.
 func (s *Tracker) Slowest() (id string, watermark int64, ok bool) {
 	channels := s.combined.channels
-	if len(s.order) == 0 {
+	if s.Len() == 0 {
 		return "", channels[0].watermark, channels[0].state == active
 	}
-	for _, sp := range s.busy {
-		if c := channels[sp.channel]; c.state == active && (!ok || c.watermark < watermark) {
-			id, watermark, ok = sp.id, c.watermark, true
-		}
+	if i, ok := s.combined.index.slowest.winner(); ok {
+		return s.byChannel[i].id, channels[i].watermark, true
 	}
-	if ok {
-		return id, watermark, true
-	}
-	watermark = None
-	for _, sp := range s.order {
-		watermark = max(watermark, channels[sp.channel].watermark)
-	}
-	return "", watermark, false
+	return "", s.combined.index.highestIdle(), false
 }

@@ -70,7 +70,7 @@ func Combine(splits []Split) int64 {
 // Save returns the event time of the splits after all records so far. It does not change the output.
 func (s *Tracker) Save() Saved {
 	saved := Saved{Strategy: s.strategy.Identity}
-	for _, sp := range s.order {
+	for _, sp := range s.splits.All() {
 		if t := s.save(sp); t.Watermark != None || t.Idle {
 			saved.Splits = append(saved.Splits, t)
 		}
@@ -90,7 +90,7 @@ func (s *Tracker) save(sp *split) Split {
 // Restore raises the watermark of a known split to a saved value, and makes the split active. If it was idle and has
 // had no records since, it becomes idle again as soon as its reader confirms that it is empty.
 func (s *Tracker) Restore(saved Split) {
-	sp := s.splits[saved.ID]
+	sp := s.splits.Get(saved.ID)
 	if sp == nil {
 		return
 	}
@@ -101,17 +101,17 @@ func (s *Tracker) Restore(saved Split) {
 		sp.confirmed = time.Time{}
 	}
 	// Only the change from active to idle releases the watermark of a quiet split.
-	if c := &s.combined.channels[sp.channel]; c.state == idle {
-		c.state = active
-		c.behind = false
+	if s.combined.channels[sp.channel].state == idle {
+		s.combined.setState(sp.channel, active, false)
 		sp.sawRecords = true
-		s.busy = append(s.busy, sp)
+		s.busy.Set(sp.channel, sp)
+		s.noteChange(sp)
 	}
 }
 
 // WithoutWatermark returns the ids of the splits that had no watermark at the last Advance.
 func (s *Tracker) WithoutWatermark() (ids []string) {
-	for _, sp := range s.order {
+	for _, sp := range s.splits.All() {
 		if s.combined.channels[sp.channel].watermark == None {
 			ids = append(ids, sp.id)
 		}

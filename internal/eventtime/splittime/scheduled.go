@@ -1,7 +1,5 @@
 package splittime
 
-import "slices"
-
 // A scheduled run may be much shorter than the idle timeout, and must end although some splits have nothing more to read.
 // This file has what such a run needs from a Tracker.
 
@@ -12,7 +10,7 @@ func (s *Tracker) SaveQuiet(wall int64) Saved {
 		return s.Save()
 	}
 	saved := Saved{Strategy: s.strategy.Identity}
-	for _, sp := range s.order {
+	for _, sp := range s.splits.All() {
 		t := s.save(sp)
 		t.QuietSince = wall
 		if !sp.hadRecords && sp.quietSince != 0 {
@@ -24,31 +22,65 @@ func (s *Tracker) SaveQuiet(wall int64) Saved {
 }
 
 // AwaitsConfirmation reports whether a restored split may have been quiet for the timeout, and its reader
-// has yet to confirm that it is still empty.
+// has yet to confirm that it is still empty. It also returns true if the last Tick has not moved the idle clocks,
+// because the output may then lack a confirmation that the reader has given.
 func (s *Tracker) AwaitsConfirmation() bool {
+	if s.clocks.areStale {
+		return true
+	}
 	if s.caughtUp == nil || s.QuietTimeout() == 0 {
 		return false
 	}
-	return slices.ContainsFunc(s.busy, func(sp *split) bool {
-		if sp.hadRecords || sp.paused || !sp.confirmed.IsZero() || !sp.wasIdle && sp.quietSince == 0 {
-			return false
+	for _, sp := range s.busy.All() {
+		wasQuiet := !sp.hadRecords && (sp.wasIdle || sp.quietSince != 0)
+		if !wasQuiet || s.isPaused(sp) || !sp.confirmed.IsZero() {
+			continue
 		}
-		_, confirms := s.caughtUp(sp.id)
-		return confirms
-	})
+		if _, confirms := s.caughtUp(sp.id); confirms {
+			return true
+		}
+	}
+	return false
 }
 
 // SlowestWithBacklog returns the lowest watermark of the active splits whose reader does not confirm that they are
 // caught up, as of the last Advance. ok is false if there is no such split.
+//
+// A split with a confirmation counts as drained until its next records or the next pass. Otherwise each call would ask
+// again about all splits that have ended early.
 func (s *Tracker) SlowestWithBacklog() (watermark int64, ok bool) {
-	watermark = End
-	for _, sp := range s.busy {
-		if s.caughtUp != nil {
-			if at, confirms := s.caughtUp(sp.id); confirms && !at.IsZero() {
-				continue
-			}
-		}
-		watermark, ok = min(watermark, s.combined.channels[sp.channel].watermark), true
+	if s.Len() == 0 {
+		return End, false
 	}
-	return watermark, ok
+	if s.backlogPasses.Due(s.busy.Len()) {
+		for _, sp := range s.busy.All() {
+			s.setDrained(sp, false)
+		}
+	}
+	for {
+		i, ok := s.combined.index.backlog.winner()
+		if !ok {
+			return End, false
+		}
+		sp := s.byChannel[i]
+		if !s.isCaughtUp(sp) {
+			return s.combined.channels[i].watermark, true
+		}
+		s.setDrained(sp, true)
+	}
+}
+
+func (s *Tracker) isCaughtUp(sp *split) bool {
+	if s.caughtUp == nil {
+		return false
+	}
+	at, confirms := s.caughtUp(sp.id)
+	return confirms && !at.IsZero()
+}
+
+func (s *Tracker) setDrained(sp *split, drained bool) {
+	if ch := s.combined.channels[sp.channel]; ch.drained != drained {
+		ch.drained = drained
+		s.combined.set(sp.channel, ch)
+	}
 }

@@ -1,9 +1,10 @@
 package splittime
 
 import (
-	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/amortize"
+	"github.com/weirstream/weir/internal/base/ordered"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -16,15 +17,24 @@ import (
 // The rules are those of Combiner, with two exceptions. A new split holds back the output even if
 // it starts behind it. And the output never reaches End: a subtask without splits counts as one
 // quiet split until Unassigned is called.
+//
+// No call that follows a batch visits all splits each time. Advance takes the watermarks of the splits that have had
+// records, so the output is exact. What can change without records, the idle clocks and the result of a generator that
+// reads a clock, is checked in passes over all splits. Package amortize spaces them out if there are many splits.
 type Tracker struct {
 	strategy Strategy
 	combined Combiner
-	splits   map[string]*split
-	order    []*split
-	// busy holds the splits that are not idle, so that idle splits cost no time.
-	busy []*split
-	free []int
-	last *split
+	splits   ordered.Map[string, *split]
+	// byChannel has nil for the placeholder and for the free channels.
+	byChannel []*split
+	// busy holds the splits that are not idle, by channel, so that idle splits cost no time.
+	busy ordered.Map[int, *split]
+	// changed holds the splits that are new or have had records since the last Advance.
+	changed []*split
+	// generatorPasses and backlogPasses space out the passes of Advance and of SlowestWithBacklog.
+	generatorPasses, backlogPasses amortize.Schedule
+	free                           []int
+	last                           *split
 	// placeholder occupies channel 0 while the subtask has no splits.
 	placeholder *split
 	// withoutSplits is how long the subtask has had no splits, in milliseconds. It differs from the
@@ -36,8 +46,7 @@ type Tracker struct {
 	// limit is the argument of the last Align, or End before the first call.
 	limit int64
 
-	ticked    int64
-	hasTicked bool
+	clocks idleClocks
 	// ahead and lastAhead are the results of Ahead and LastAhead.
 	ahead, lastAhead int64
 	// caughtUp is the function of Confirm, or nil.
@@ -59,7 +68,10 @@ type split struct {
 	id        string
 	channel   int
 	generator Generator
-	paused    bool
+	// isChanged is true while the split is in Tracker.changed.
+	isChanged bool
+	// countedTo is the value of idleClocks.running up to which quiet has counted.
+	countedTo int64
 	// quiet is in milliseconds. sawRecords is true if records arrived since the last tick.
 	quiet      int64
 	sawRecords bool
@@ -81,7 +93,7 @@ func NewTracker(s Strategy) *Tracker {
 	return &Tracker{
 		strategy:    s,
 		combined:    *NewCombiner(1),
-		splits:      map[string]*split{},
+		byChannel:   []*split{nil},
 		placeholder: &split{sawRecords: true},
 		reported:    None,
 		limit:       End,
@@ -100,7 +112,7 @@ func (s *Tracker) Add(id string) { s.get(id) }
 // splits then becomes idle immediately, regardless of the idle timeout. Until this call the subtask
 // holds back the output, because its first split may be about to arrive.
 func (s *Tracker) Unassigned() {
-	if len(s.order) == 0 {
+	if s.Len() == 0 {
 		s.combined.SetIdle(0)
 	}
 }
@@ -118,46 +130,42 @@ func (s *Tracker) Finished() int64 { return s.finished }
 // Waiting returns how long the subtask has held back the output without having a split, as counted
 // by Tick. It returns 0 if the subtask has a split or Unassigned was called.
 func (s *Tracker) Waiting() time.Duration {
-	if len(s.order) > 0 || s.strategy.Generate == nil || s.combined.channels[0].state == idle {
+	if s.Len() > 0 || s.strategy.Generate == nil || s.combined.channels[0].state == idle {
 		return 0
 	}
 	return time.Duration(s.withoutSplits) * time.Millisecond
 }
 
 // Len returns the number of splits.
-func (s *Tracker) Len() int { return len(s.order) }
+func (s *Tracker) Len() int { return s.splits.Len() }
 
 // Release removes a split that is finished or was handed back.
 func (s *Tracker) Release(id string) {
-	sp := s.splits[id]
+	sp := s.splits.Get(id)
 	if sp == nil {
 		return
 	}
 	s.raise(sp)
 	s.finished = max(s.finished, s.combined.channels[sp.channel].watermark)
-	if len(s.order) == 1 {
-		*s.placeholder, s.withoutSplits = split{quiet: sp.quiet, sawRecords: sp.sawRecords}, 0
-		s.combined.channels[0] = s.combined.channels[sp.channel]
+	if s.Len() == 1 {
+		*s.placeholder = split{quiet: sp.quiet, sawRecords: sp.sawRecords, countedTo: sp.countedTo}
+		s.withoutSplits = 0
+		ch := s.combined.channels[sp.channel]
+		s.combined.set(0, channel{watermark: ch.watermark, state: ch.state, behind: ch.behind})
 	}
 	s.combined.leave(sp.channel)
 	s.free = append(s.free, sp.channel)
-	delete(s.splits, id)
-	isIt := func(o *split) bool { return o == sp }
-	s.order, s.busy = slices.DeleteFunc(s.order, isIt), slices.DeleteFunc(s.busy, isIt)
+	s.byChannel[sp.channel] = nil
+	s.splits.Delete(id)
+	s.busy.Delete(sp.channel)
 	s.last = nil
 }
-
-// Pause stops the idle clock of a split that is deliberately not being read.
-func (s *Tracker) Pause(id string) { s.get(id).paused = true }
-
-// Resume ends a Pause.
-func (s *Tracker) Resume(id string) { s.get(id).paused = false }
 
 func (s *Tracker) get(id string) *split {
 	if s.last != nil && s.last.id == id {
 		return s.last
 	}
-	sp := s.splits[id]
+	sp := s.splits.Get(id)
 	if sp == nil {
 		sp = s.add(id)
 	}
@@ -166,21 +174,32 @@ func (s *Tracker) get(id string) *split {
 }
 
 func (s *Tracker) add(id string) *split {
-	sp := &split{id: id, channel: len(s.combined.channels), sawRecords: true}
+	sp := &split{id: id, sawRecords: true}
 	if n := len(s.free); n > 0 {
 		sp.channel, s.free = s.free[n-1], s.free[:n-1]
 	} else {
-		s.combined.channels = append(s.combined.channels, channel{})
+		sp.channel = s.combined.grow()
+		s.byChannel = append(s.byChannel, nil)
 	}
-	s.combined.channels[sp.channel] = channel{watermark: None}
-	s.combined.channels[0].state = gone
+	s.byChannel[sp.channel] = sp
+	s.combined.set(sp.channel, channel{watermark: None})
+	s.combined.setState(0, gone, false)
 	s.combined.recompute(false) // active, before the split's first record
 	if s.strategy.Generate != nil {
 		sp.generator = s.strategy.Generate()
 	}
-	s.splits[id] = sp
-	s.order, s.busy = append(s.order, sp), append(s.busy, sp)
+	s.splits.Set(id, sp)
+	s.busy.Set(sp.channel, sp)
+	s.noteChange(sp) // A generator may have a watermark before its first record.
 	return sp
+}
+
+// noteChange makes the next Advance ask the generator of a split.
+func (s *Tracker) noteChange(sp *split) {
+	if sp.generator != nil && !sp.isChanged {
+		sp.isChanged = true
+		s.changed = append(s.changed, sp)
+	}
 }
 
 // Step is the result of OnBatch.
@@ -208,11 +227,13 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 	sp.sawRecords = true
 	sp.hadRecords = true
 	sp.wasIdle = false
+	s.noteChange(sp)
+	s.setDrained(sp, false)
 	var step Step
 	if s.combined.channels[sp.channel].state == idle {
 		s.raise(sp)
 		s.combined.SetActive(sp.channel)
-		s.busy = append(s.busy, sp)
+		s.busy.Set(sp.channel, sp)
 		step.Forward = true
 	}
 	if s.reportedIdle && !s.combined.idle {
@@ -220,7 +241,7 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 	}
 	times = times[:vals.Len]
 	highest := s.offer(sp, vals, times, wall, &step)
-	if s.limit < End && !sp.paused && sp.generator != nil && sp.generator.Current() > s.limit {
+	if s.limit < End && !s.isPaused(sp) && sp.generator != nil && sp.generator.Current() > s.limit {
 		step.Forward = true // otherwise the split could run far ahead before the next interval
 	}
 	if far := after(wall, time.Hour.Milliseconds()); highest > far {
@@ -318,22 +339,39 @@ func callGenerator(g Generator, vals erased.Slice, times []int64) (taken int, fo
 // Advance computes the output from the splits' generators and idle clocks, and returns the change
 // to forward.
 func (s *Tracker) Advance() Change {
-	for _, sp := range s.busy {
-		s.raise(sp)
-	}
+	// A split must have its latest watermark when it falls idle, which only a pass of Tick can cause.
+	mayFallIdle := s.clocks.haveMoved && s.strategy.Idle > 0
+	s.clocks.haveMoved = false
+	s.askGenerators(s.generatorPasses.Due(s.busy.Len()) || mayFallIdle)
 	s.combined.recompute(false)
-	if s.strategy.Idle > 0 {
-		if len(s.order) == 0 {
-			s.idleIfQuiet(s.placeholder)
-		}
-		for _, sp := range s.busy {
+	if s.Len() == 0 && s.strategy.Idle > 0 {
+		s.idleIfQuiet(s.placeholder)
+	}
+	if mayFallIdle {
+		for _, sp := range s.busy.All() {
 			s.idleIfQuiet(sp)
 		}
-		s.busy = slices.DeleteFunc(s.busy, func(sp *split) bool { return s.combined.channels[sp.channel].state == idle })
 	}
 	c := Change{s.combined.output > s.reported, s.combined.idle != s.reportedIdle}
 	s.reported, s.reportedIdle = s.combined.output, s.combined.idle
 	return c
+}
+
+// askGenerators raises the watermarks of the changed splits or, if all is true, of all splits that are not idle.
+func (s *Tracker) askGenerators(all bool) {
+	for _, sp := range s.changed {
+		sp.isChanged = false
+		if isReleased := s.byChannel[sp.channel] != sp; !all && !isReleased {
+			s.raise(sp)
+		}
+	}
+	clear(s.changed)
+	s.changed = s.changed[:0]
+	if all {
+		for _, sp := range s.busy.All() {
+			s.raise(sp)
+		}
+	}
 }
 
 // raise copies the watermark of a split's generator to its channel. The value is capped below End,
@@ -358,6 +396,7 @@ func (s *Tracker) idleIfQuiet(sp *split) {
 	if !sp.sawRecords && sp.quiet >= s.strategy.Idle {
 		sp.slept = true
 		s.combined.SetIdle(sp.channel)
+		s.busy.Delete(sp.channel)
 	}
 }
 
