@@ -40,7 +40,9 @@ type Metrics struct {
 	mu       sync.Mutex
 	counters map[string]*atomic.Int64
 	gauges   map[GaugeID]int64
-	taps     map[TapID]*Tap
+	// gaugeNames counts the gauges of each name. There are few names, but there may be thousands of splits.
+	gaugeNames map[string]int
+	taps       map[TapID]*Tap
 }
 
 // SlowestSplit is the split of a source subtask with the lowest watermark.
@@ -107,20 +109,37 @@ func (m *Metrics) SetGauge(id GaugeID, value int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if value == connector.UnknownGauge {
-		delete(m.gauges, id)
+		m.dropGaugeLocked(id)
 		return
 	}
 	if m.gauges == nil {
-		m.gauges = map[GaugeID]int64{}
+		m.gauges, m.gaugeNames = map[GaugeID]int64{}, map[string]int{}
 	}
+	before := len(m.gauges)
 	m.gauges[id] = value
+	if len(m.gauges) > before {
+		m.gaugeNames[id.Name]++
+	}
+}
+
+func (m *Metrics) dropGaugeLocked(id GaugeID) {
+	if _, ok := m.gauges[id]; !ok {
+		return
+	}
+	delete(m.gauges, id)
+	m.gaugeNames[id.Name]--
+	if m.gaugeNames[id.Name] == 0 {
+		delete(m.gaugeNames, id.Name)
+	}
 }
 
 // DropGauges removes the gauges of a split.
 func (m *Metrics) DropGauges(split string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.gauges, func(id GaugeID, _ int64) bool { return id.Split == split })
+	for name := range m.gaugeNames {
+		m.dropGaugeLocked(GaugeID{name, split})
+	}
 }
 
 // Gauge returns a gauge of the whole operator, or 0 if it is not set.
