@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/ordered"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -17,12 +18,15 @@ type core struct {
 	fetchers fetchers
 	hooks    hooks
 
-	order  []string // split ids, in the order in which they were added
-	splits map[string]*activeSplit
-	noMore bool
+	splits ordered.Map[string, *activeSplit] // in the order in which they were added
+	paused ordered.Map[string, *activeSplit]
+	// divided holds the fetchers that have both paused and running splits.
+	divided map[*fetcher]bool
+	noMore  bool
 
-	current fetchedBatch   // the batch being emitted; its field anyBatch is nil if there is no such batch
-	parked  []fetchedBatch // batches of paused splits
+	current fetchedBatch // the batch being emitted; its field anyBatch is nil if there is no such batch
+	// resumed holds the splits that had parked batches when they were resumed. Those batches precede the queue.
+	resumed []*activeSplit
 }
 
 // hooks are the part in which Reader and StatefulReader differ. A state is a pointer.
@@ -38,6 +42,8 @@ type activeSplit struct {
 	state  any
 	paused bool
 	from   *fetcher
+	// parked holds the batches that were taken from the queue while the split was paused.
+	parked []fetchedBatch
 }
 
 func newCore(ctx connector.ReaderContext, elements *erased.Type, open func() (*client, error), m Model[connector.Split], opts []Option) *core {
@@ -50,21 +56,21 @@ func newCore(ctx connector.ReaderContext, elements *erased.Type, open func() (*c
 		fetchers: fetchers{
 			elements: elements, model: m, open: open, queue: make(chan fetchedBatch, o.capacity), wake: ctx.Wake, log: ctx.Logger, running: map[string]*fetcher{},
 		},
-		splits: map[string]*activeSplit{},
+		divided: map[*fetcher]bool{},
 	}
 }
 
 func (r *core) addSplits(splits []connector.Split) error {
 	for _, s := range splits {
 		id := s.SplitID()
-		if r.splits[id] != nil {
+		if r.splits.Get(id) != nil {
 			return fmt.Errorf("split %s was assigned to a reader that already has it; an enumerator must remember which splits it has assigned, also in its snapshot", id)
 		}
-		r.splits[id] = &activeSplit{state: r.hooks.initial(s)}
-		r.order = append(r.order, id)
+		r.splits.Set(id, &activeSplit{state: r.hooks.initial(s)})
 	}
 	for i, f := range r.fetchers.add(splits) {
-		r.splits[splits[i].SplitID()].from = f
+		r.splits.Get(splits[i].SplitID()).from = f
+		r.checkDivided(f)
 	}
 	return nil
 }
@@ -75,7 +81,7 @@ func (r *core) poll(out *anyOutput) (connector.Status, error) {
 	}
 	for {
 		if !r.next() {
-			if r.noMore && len(r.splits) == 0 {
+			if r.noMore && r.splits.Len() == 0 {
 				return connector.End, nil
 			}
 			return connector.Nothing, nil
@@ -93,7 +99,7 @@ func (r *core) poll(out *anyOutput) (connector.Status, error) {
 // emit emits from the current batch, and recycles the batch when it is exhausted.
 func (r *core) emit(out *anyOutput) error {
 	b := r.current
-	if done, err := r.hooks.emit(b.anyBatch, r.splits[b.Split].state, out); err != nil || !done {
+	if done, err := r.hooks.emit(b.anyBatch, r.splits.Get(b.Split).state, out); err != nil || !done {
 		return err
 	}
 	if b.Finished {
@@ -106,9 +112,10 @@ func (r *core) emit(out *anyOutput) error {
 
 func (r *core) finish(id string, out *anyOutput) {
 	out.FinishSplit(id)
-	r.fetchers.finished(r.splits[id].from)
-	delete(r.splits, id)
-	r.order = slices.DeleteFunc(r.order, func(other string) bool { return other == id })
+	from := r.splits.Get(id).from
+	r.fetchers.finished(from)
+	r.checkDivided(from)
+	r.splits.Delete(id)
 	if r.options.onFinished != nil {
 		r.options.onFinished(id)
 	}
@@ -119,19 +126,20 @@ func (r *core) next() bool {
 	if r.current.anyBatch != nil {
 		return true
 	}
-	for i, b := range r.parked {
-		if !r.paused(b.Split) {
-			r.parked = slices.Delete(r.parked, i, i+1)
-			r.park(b.from, -1)
-			r.current = b
+	for ; len(r.resumed) > 0; r.resumed = r.resumed[1:] {
+		if s := r.resumed[0]; !s.paused && len(s.parked) > 0 {
+			r.current = s.parked[0]
+			s.parked[0] = fetchedBatch{} // The batch must not outlive its recycling.
+			s.parked = s.parked[1:]
+			r.park(s.from, -1)
 			return true
 		}
 	}
 	for {
 		select {
 		case b := <-r.fetchers.queue:
-			if r.paused(b.Split) {
-				r.parked = append(r.parked, b)
+			if s := r.paused.Get(b.Split); s != nil {
+				s.parked = append(s.parked, b)
 				r.park(b.from, +1)
 				continue
 			}
@@ -153,15 +161,38 @@ func (r *core) park(f *fetcher, n int) {
 	}
 }
 
-func (r *core) paused(id string) bool {
-	s := r.splits[id]
-	return s != nil && s.paused
+// setPaused pauses or resumes a split.
+func (r *core) setPaused(id string, s *activeSplit, paused bool) {
+	if s.paused == paused {
+		return
+	}
+	s.paused = paused
+	if paused {
+		r.paused.Set(id, s)
+		s.from.pausedSplits++
+	} else {
+		r.paused.Delete(id)
+		s.from.pausedSplits--
+	}
+	if !paused && len(s.parked) > 0 {
+		r.resumed = append(r.resumed, s)
+	}
+	r.checkDivided(s.from)
+}
+
+// checkDivided follows each change to the splits of a fetcher.
+func (r *core) checkDivided(f *fetcher) {
+	if f.pausedSplits > 0 && f.pausedSplits < f.splits {
+		r.divided[f] = true
+	} else {
+		delete(r.divided, f)
+	}
 }
 
 func (r *core) snapshot() []connector.Split {
-	splits := make([]connector.Split, 0, len(r.order))
-	for _, id := range r.order {
-		splits = append(splits, r.hooks.split(id, r.splits[id].state))
+	splits := make([]connector.Split, 0, r.splits.Len())
+	for id, s := range r.splits.All() {
+		splits = append(splits, r.hooks.split(id, s.state))
 	}
 	return splits
 }
@@ -175,21 +206,22 @@ func (r *core) pause(pauseIDs, resumeIDs []string) {
 		return told[f]
 	}
 	for _, id := range pauseIDs {
-		if s := r.splits[id]; s != nil {
-			s.paused = true
+		if s := r.splits.Get(id); s != nil {
+			r.setPaused(id, s, true)
 			p := of(s.from)
 			p.pause = append(p.pause, id)
 		}
 	}
 	for _, id := range resumeIDs {
-		if s := r.splits[id]; s != nil {
-			s.paused = false
+		if s := r.splits.Get(id); s != nil {
+			r.setPaused(id, s, false)
 			p := of(s.from)
 			p.resume = append(p.resume, id)
 		}
 	}
-	if b := r.current; b.anyBatch != nil && r.paused(b.Split) {
-		r.parked = slices.Insert(r.parked, 0, b)
+	if b := r.current; b.anyBatch != nil && r.paused.Get(b.Split) != nil {
+		s := r.paused.Get(b.Split)
+		s.parked = slices.Insert(s.parked, 0, b)
 		r.park(b.from, +1)
 		r.current = fetchedBatch{}
 	}
@@ -201,24 +233,27 @@ func (r *core) pause(pauseIDs, resumeIDs []string) {
 	}
 }
 
+func (r *core) resumeAll() {
+	var ids []string
+	for id := range r.paused.All() {
+		ids = append(ids, id)
+	}
+	r.pause(nil, ids)
+}
+
 // wouldStall reports whether a fetcher that cannot pause individual splits has both paused and
 // running splits.
 func (r *core) wouldStall() bool {
-	first := map[*fetcher]bool{}
-	for _, s := range r.splits {
-		if !s.from.cannotPause.Load() {
-			continue
-		}
-		if paused, ok := first[s.from]; ok && paused != s.paused {
+	for f := range r.divided {
+		if f.cannotPause.Load() {
 			return true
 		}
-		first[s.from] = s.paused
 	}
 	return false
 }
 
 func (r *core) caughtUp(split string) (at time.Time, ok bool) {
-	switch s := r.splits[split]; {
+	switch s := r.splits.Get(split); {
 	case s == nil:
 		return time.Time{}, false
 	case !s.from.opened.Load():

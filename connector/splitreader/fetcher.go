@@ -53,10 +53,11 @@ type fetcher struct {
 	held   bool
 
 	// Owned by the reader.
-	name   string
-	splits int // number of splits that are not completely emitted
-	parked int // batches of paused splits
-	retire context.CancelFunc
+	name         string
+	splits       int // number of splits that are not completely emitted
+	pausedSplits int // number of those splits that are paused
+	parked       int // batches of paused splits
+	retire       context.CancelFunc
 }
 
 // fetchedBatch is a batch together with the fetcher that produced it.

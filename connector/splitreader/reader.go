@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/emitted"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -43,6 +44,9 @@ func positionHooks[S Split[S]](c *core) hooks {
 		*s = (*s).At(position, epoch)
 	}}
 	p.moved = map[string]bool{}
+	if observer, ok := c.ctx.(emitted.Context); ok {
+		p.observe = observer.Moved
+	}
 	p.last.position = p.last.describe
 	return hooks{
 		initial: func(s connector.Split) any { return new(s.(S)) },
@@ -56,6 +60,8 @@ type positions struct {
 	ctx     connector.ReaderContext
 	records *erased.Type
 	advance func(state any, position, epoch int64)
+	// observe is emitted.Context.Moved, or nil.
+	observe func(split string, position int64)
 	last    polled
 	// moved has the ids of the unfinished splits that this reader has advanced to a position other than 0.
 	moved map[string]bool
@@ -116,11 +122,19 @@ func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err
 	}
 	b.emitted = to
 	if to < n {
-		p.advance(state, b.Ends[to-1], b.Epoch)
+		p.moveTo(b, state, b.Ends[to-1])
 		return false, nil
 	}
-	p.advance(state, b.End, b.Epoch)
+	p.moveTo(b, state, b.End)
 	return true, nil
+}
+
+// moveTo advances the split of a batch.
+func (p *positions) moveTo(b *anyBatch, state any, position int64) {
+	p.advance(state, position, b.Epoch)
+	if p.observe != nil {
+		p.observe(b.Split, position)
+	}
 }
 
 // polled holds the positions of the last poll, whose batch may already be back with its fetcher.

@@ -31,7 +31,7 @@ func (c *control) NoMoreSplits() error {
 func (c *control) PauseSplits(pauseIDs, resumeIDs []string) error {
 	c.core.pause(pauseIDs, resumeIDs)
 	if c.core.wouldStall() {
-		c.core.pause(nil, c.core.order)
+		c.core.resumeAll()
 		return errors.ErrUnsupported
 	}
 	return nil

@@ -1,0 +1,12 @@
+// Package emitted lets a source follow the positions of a splitreader.Reader one split at a time. The reader's
+// Snapshot has them too, but its cost grows with the number of splits.
+package emitted
+
+import "github.com/weirstream/weir/connector"
+
+// Context is a context for splitreader.New and splitreader.NewWith.
+type Context struct {
+	connector.ReaderContext
+	// Moved is called within Poll, after each call of a split's method At, with the position of that call.
+	Moved func(split string, position int64)
+}
