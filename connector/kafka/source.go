@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -39,6 +38,7 @@ type sourceConfig struct {
 	// decimalFields names the string fields of a table's rows that could get a decimal of Debezium.
 	decimalFields   []string
 	topics          []string
+	named           map[string]bool // the set of topics
 	pattern         *regexp.Regexp
 	start           Position
 	stop            *Position
@@ -102,14 +102,15 @@ func newSourceConfig(topic string, opts []SourceOption) sourceConfig {
 	for _, o := range opts {
 		o.source(&c)
 	}
+	c.named = setOf(c.topics)
 	if c.err == nil && len(c.topics) == 0 && c.pattern == nil {
 		c.err = invalid("kafka source: no topic; pass a topic name, kafka.Topics or kafka.Pattern")
 	}
 	return c
 }
 
-// ReassignSplits implements connector.SplitReassigner. It returns true, so that the partitions of
-// each topic are distributed evenly after a restore too.
+// ReassignSplits implements connector.SplitReassigner. It returns true, so that the partitions
+// are distributed evenly after a restore too.
 func (s *TopicSource[T]) ReassignSplits() bool { return true }
 
 // Topics adds topics for the source to read.
@@ -257,7 +258,7 @@ func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reade
 	if err != nil {
 		return nil, err
 	}
-	splits := splitreader.New(ctx, &typedFetcher[T]{f}, r.onFinished())
+	splits := splitreader.New(r.observing(), &typedFetcher[T]{f}, r.onFinished())
 	r.splitReader = splits
 	return &typedReader[T]{r, splits}, nil
 }
@@ -288,7 +289,7 @@ func (c *sourceConfig) openReader(ctx connector.ReaderContext, decode func(conne
 
 // reads reports whether the source's topics or pattern include a topic.
 func (c *sourceConfig) reads(topic string) bool {
-	return slices.Contains(c.topics, topic) || c.pattern != nil && c.pattern.MatchString(topic)
+	return c.named[topic] || c.pattern != nil && c.pattern.MatchString(topic)
 }
 
 // readable returns the offset up to which the source's isolation level allows reading.

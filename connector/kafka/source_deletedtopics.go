@@ -12,7 +12,7 @@ import (
 // toleratesDeletion reports whether the source continues if a topic is deleted. That is the case if
 // the source is unbounded and reads the topic only because it matches the pattern.
 func (c *sourceConfig) toleratesDeletion(topic string) bool {
-	return c.stop == nil && !slices.Contains(c.topics, topic) && c.reads(topic)
+	return c.stop == nil && !c.named[topic] && c.reads(topic)
 }
 
 // splitReturned is the event with which a reader returns the split of a deleted topic. The
@@ -57,24 +57,25 @@ func (f *poller) dropDeletedTopics(err error) bool {
 	if len(topics) == 0 || slices.ContainsFunc(topics, func(t string) bool { return !f.config.toleratesDeletion(t) }) {
 		return false
 	}
+	isDeleted := setOf(topics)
 	f.added = slices.DeleteFunc(f.added, func(s Split) bool {
-		gone := slices.Contains(topics, s.Topic)
+		gone := isDeleted[s.Topic]
 		if gone {
 			f.splits[s.partition()] = &activeSplit{Split: s, id: s.SplitID()}
 		}
 		return gone
 	})
-	f.recheck = slices.DeleteFunc(f.recheck, func(r *activeSplit) bool { return slices.Contains(topics, r.Topic) })
+	f.recheck = slices.DeleteFunc(f.recheck, func(r *activeSplit) bool { return isDeleted[r.Topic] })
+	f.toReport = slices.DeleteFunc(f.toReport, func(r *activeSplit) bool { return isDeleted[r.Topic] })
 	for _, r := range f.splits {
-		if !slices.Contains(topics, r.Topic) {
+		if !isDeleted[r.Topic] {
 			continue
 		}
 		f.deleted.Store(r.id, r.Split)
 		r.Stop = r.Next
-		if !slices.Contains(f.toReport, r) {
-			f.toReport = append(f.toReport, r)
-		}
+		f.toReport = append(f.toReport, r)
 	}
+	f.changes.apply(f.client)
 	f.client.PurgeTopicsFromConsuming(topics...) // Otherwise the client would not find a recreated topic.
 	return true
 }
@@ -84,6 +85,7 @@ func (r *reader) onFinished() splitreader.Option { return splitreader.OnFinished
 // finished is called when all fetched records of an ended split have been emitted. If the split's
 // topic was deleted, it returns the split to the enumerator.
 func (r *reader) finished(id string) {
+	delete(r.positions, id)
 	gone, ok := r.deleted.LoadAndDelete(id)
 	if !ok {
 		return
@@ -112,15 +114,14 @@ func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	return e.assignTo(subtask)
 }
 
-// recreatedTopicsOf returns the recreated topics of which a subtask has yet to return an old split.
-func (e *enumerator) recreatedTopicsOf(subtask int) map[string]bool {
-	topics := map[string]bool{}
-	for p := range e.successors {
-		if owner(p, e.ctx.Parallelism()) == subtask {
-			topics[p.topic] = true
-		}
+// awaitReturn notes an assigned partition of a recreated topic.
+func (e *enumerator) awaitReturn(p partition) {
+	e.successors[p] = nil
+	owner := e.owners.of[p]
+	if e.unreturned[owner] == nil {
+		e.unreturned[owner] = map[string]int{}
 	}
-	return topics
+	e.unreturned[owner][p.topic]++
 }
 
 // replace forgets a returned partition of a recreated topic, and assigns its successor. A scheduled run would end
@@ -128,6 +129,11 @@ func (e *enumerator) recreatedTopicsOf(subtask int) map[string]bool {
 func (e *enumerator) replace(p partition, subtask int) error {
 	next := e.successors[p]
 	delete(e.successors, p)
+	unreturned := e.unreturned[e.owners.of[p]]
+	unreturned[p.topic]--
+	if unreturned[p.topic] == 0 {
+		delete(unreturned, p.topic)
+	}
 	e.knownMu.Lock()
 	defer e.knownMu.Unlock()
 	e.forget([]partition{p})
@@ -137,6 +143,7 @@ func (e *enumerator) replace(p partition, subtask int) error {
 	e.addKnown(Identity{next.Topic, next.TopicID, next.Partition})
 	e.warnIfNotAwaited(*next)
 	e.ctx.Logger().Warn("kafka source reads a recreated topic from its beginning", "topic", p.topic, "partition", p.number)
+	e.owners.set(p, subtask)
 	e.assigned[p] = true
 	return e.ctx.Assign(subtask, *next)
 }
@@ -145,11 +152,15 @@ func (e *enumerator) replace(p partition, subtask int) error {
 // partitions that were forgotten earlier.
 func (e *enumerator) forget(gone []partition) {
 	for _, p := range gone {
-		delete(e.known, p)
+		e.known.Delete(p)
+		e.owners.release(p)
 	}
-	e.order = slices.DeleteFunc(e.order, func(p partition) bool { return slices.Contains(gone, p) })
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
-		_, ok := e.known[s.partition()]
-		return !ok && e.config.toleratesDeletion(s.Topic)
+		_, isKnown := e.known.Lookup(s.partition())
+		isGone := !isKnown && e.config.toleratesDeletion(s.Topic)
+		if isGone {
+			e.owners.release(s.partition())
+		}
+		return isGone
 	})
 }

@@ -34,7 +34,7 @@ func TestPatternOutlivesItsTopics(t *testing.T) {
 		before := c.snapshot(r, 1)
 		c.deleteTopic(old)
 		forgotten := func() bool {
-			return len(r.Enumerator().(*enumerator).known) == 1 && r.Context.Counter("partitionsVanished") == 1
+			return r.Enumerator().(*enumerator).known.Len() == 1 && r.Context.Counter("partitionsVanished") == 1
 		}
 		if err := r.Until(c.deadline(), forgotten); err != nil {
 			t.Fatal(err)

@@ -6,8 +6,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/health"
 )
@@ -50,15 +48,16 @@ func (f *poller) tryDirect(quiet bool) {
 		return
 	}
 	positions := make([]fetch.Position, 0, len(f.splits))
-	numbers := map[string][]int32{}
 	for p, r := range f.splits {
 		positions = append(positions, fetch.Position{Topic: r.Topic, TopicID: r.TopicID, Partition: r.Partition, Next: r.Next, Epoch: r.LeaderEpoch, Paused: f.paused[p]})
-		numbers[r.Topic] = append(numbers[r.Topic], r.Partition)
 	}
 	if f.direct.Begin(positions) {
 		f.schedule.began = now
 		f.dropUndecoded()
-		f.client.RemoveConsumePartitions(numbers) // The client keeps the ids and the leaders of the topics.
+		for p := range f.splits {
+			f.changes.remove(p) // The client keeps the ids and the leaders of the topics.
+		}
+		f.changes.apply(f.client)
 	}
 }
 
@@ -69,14 +68,13 @@ func (f *poller) endDirect() {
 	}
 	f.direct.End()
 	f.dropUndecoded()
-	offsets := map[string]map[int32]kgo.Offset{}
 	for _, r := range f.splits {
 		if !r.ended() {
-			r.addOffset(offsets)
+			f.changes.add(r.partition(), r.nextOffset())
 		}
 	}
 	f.lastScan = time.Now()
-	f.client.AddConsumePartitions(offsets)
+	f.changes.apply(f.client)
 }
 
 // failDirect ends the direct fetches after an error. The client reports the cause if it persists.
@@ -94,7 +92,7 @@ func (f *poller) failDirect(err error) {
 func (f *poller) dropUndecoded() {
 	f.undecoded = nil
 	for _, r := range f.splits {
-		r.held, r.heldBytes = nil, 0
+		f.takeHeld(r)
 	}
 }
 
@@ -104,11 +102,13 @@ func (f *poller) pollDirect(ctx context.Context) {
 	if err != nil {
 		f.failDirect(err)
 	}
+	var polled []fetched
 	for _, b := range all {
 		part := partition{b.Topic, b.Partition}
 		f.probe.fetched(part, b.Readable)
-		f.undecoded = append(f.undecoded, fetched{part: part, batches: b})
+		polled = append(polled, fetched{part: part, batches: b})
 	}
+	f.enqueue(polled)
 }
 
 // decodeChunk decodes the next records of a split's batches, and returns how many it has consumed. It

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -80,12 +79,7 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 			}
 		}
 	}
-	slices.SortFunc(parts, func(a, b partition) int {
-		if c := strings.Compare(a.topic, b.topic); c != 0 {
-			return c
-		}
-		return int(a.number) - int(b.number)
-	})
+	slices.SortFunc(parts, comparePartitions)
 	found.found, err = d.splits(ctx, topics, parts, started)
 	if err == nil && !started && d.first != nil {
 		err = d.reuseFirst(ctx, found)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"slices"
 	"sync"
@@ -15,27 +14,29 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/ordered"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// enumerator discovers partitions and assigns them to readers. Each partition has one owner, which
-// depends only on its topic, its number and the parallelism.
+// enumerator discovers partitions and assigns them to readers. Each partition goes to its owner.
 type enumerator struct {
 	ctx        connector.EnumeratorContext[Split]
 	config     *sourceConfig
 	client     *kgo.Client
 	discoverer discoverer
 
-	started    bool // the job's first discovery is done
-	ready      bool // this attempt's first discovery is done
-	known      map[partition]Identity
-	order      []partition        // the keys of known, in order of discovery
+	started    bool                             // the job's first discovery is done
+	ready      bool                             // this attempt's first discovery is done
+	known      ordered.Map[partition, Identity] // in order of discovery
+	owners     *owners
 	unassigned []Split            // includes splits of topics that the source no longer reads
 	assigned   map[partition]bool // partitions that a reader has
 	missing    map[string]bool    // topics that were missing in the last discovery
 	// successors has the assigned partitions of recreated topics, until their readers return them. Each maps to the
 	// split of the new topic, or to nil if that has fewer partitions.
 	successors map[partition]*Split
+	// unreturned counts the keys of successors, by owner and topic.
+	unreturned map[int]map[string]int
 	// renewsReturned is true while the splits of a failed reader return with their first offsets, and need
 	// restartRegion. restarting counts its unfinished calls by subtask.
 	renewsReturned bool
@@ -52,7 +53,8 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *
 		ctx: ctx, config: c, client: cl,
 		discoverer: discoverer{config: c, adm: kadm.NewClient(cl), rule: jobcontext.From(ctx.Context()).RestartRule()},
 		restarting: map[int]int{},
-		known:      map[partition]Identity{},
+		owners:     newOwners(ctx.Parallelism()),
+		unreturned: map[int]map[string]int{},
 		assigned:   map[partition]bool{},
 		successors: map[partition]*Split{},
 		missing:    map[string]bool{},
@@ -68,9 +70,10 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *
 }
 
 func (e *enumerator) addKnown(k Identity) {
-	p := partition{k.Topic, k.Partition}
-	e.known[p] = k
-	e.order = append(e.order, p)
+	e.known.Set(partition{k.Topic, k.Partition}, k)
+	if e.config.reads(k.Topic) {
+		e.owners.noteTopic(k.Topic)
+	}
 }
 
 func (e *enumerator) bounded() bool { return e.config.stop != nil }
@@ -98,7 +101,7 @@ func (e *enumerator) Start() error {
 // fields that it reads, and the two never run concurrently.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
 	e.knownMu.Lock()
-	known := maps.Clone(e.known)
+	known := maps.Collect(e.known.All())
 	e.knownMu.Unlock()
 	if !e.ready {
 		if _, err := checkBroker(ctx, &e.config.Config, e.client, featureSource); err != nil {
@@ -151,7 +154,9 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.ctx.Logger().Warn("kafka has deleted all records before the start position, and perhaps later records, so the first results may be incomplete; start at a time within the topic's retention",
 			"position", e.config.start.String(), "partitions", d.truncated)
 	}
-	if e.config.table && slices.ContainsFunc(d.found, e.extendsKnownTopic) {
+	has := e.partitionsWithSplit()
+	isAdded := func(s Split) bool { return !has[s.partition()] && e.knowsTopicOf(s) }
+	if e.config.table && slices.ContainsFunc(d.found, isAdded) {
 		e.ctx.Logger().Warn("a topic of the table has new partitions, so keys move between partitions and an old row can replace a newer row; " +
 			"write the rows to a new topic and start with --fresh")
 	}
@@ -159,7 +164,7 @@ func (e *enumerator) discovered(result any, err error) error {
 		if _, awaited := e.successors[s.partition()]; awaited {
 			e.successors[s.partition()] = &s
 		}
-		if e.has(s.partition()) {
+		if has[s.partition()] {
 			d.done = nil
 			continue // The split of a deleted topic with this name still exists; see replace.
 		}
@@ -184,10 +189,10 @@ func (e *enumerator) discovered(result any, err error) error {
 	return nil
 }
 
-// extendsKnownTopic reports whether s is a new partition of a topic that the source already reads.
-func (e *enumerator) extendsKnownTopic(s Split) bool {
-	first, ok := e.known[partition{s.Topic, 0}]
-	return ok && !isRecreated(first.TopicID, s.TopicID) && !e.has(s.partition())
+// knowsTopicOf reports whether the source already reads the topic of s, and not only an earlier topic of that name.
+func (e *enumerator) knowsTopicOf(s Split) bool {
+	first, ok := e.known.Lookup(partition{s.Topic, 0})
+	return ok && !isRecreated(first.TopicID, s.TopicID)
 }
 
 // isRecreated compares two ids of a topic. Old brokers report the id zero.
@@ -218,18 +223,21 @@ func (e *enumerator) missedAgain(topics []string) bool {
 	return again
 }
 
-// has reports whether a partition is assigned to a reader or waits for assignment.
-func (e *enumerator) has(p partition) bool {
-	return e.assigned[p] || slices.ContainsFunc(e.unassigned, func(s Split) bool { return s.partition() == p })
+// partitionsWithSplit returns the partitions that are assigned to a reader or wait for assignment.
+func (e *enumerator) partitionsWithSplit() map[partition]bool {
+	has := maps.Clone(e.assigned)
+	for _, s := range e.unassigned {
+		has[s.partition()] = true
+	}
+	return has
 }
 
 // checkTopics detects topics that were deleted or recreated.
 func (e *enumerator) checkTopics(d *discovery) error {
-	var missing []string
-	var forgotten []partition
+	var lost, forgotten []partition
 	clear(e.successors)
-	for _, p := range e.order {
-		k := e.known[p]
+	clear(e.unreturned)
+	for p, k := range e.known.All() {
 		t, ok := d.topics[k.Topic]
 		recreated := ok && isRecreated(k.TopicID, t.ID)
 		switch {
@@ -238,16 +246,16 @@ func (e *enumerator) checkTopics(d *discovery) error {
 			if !e.assigned[p] { // Otherwise its reader detects the deletion and returns the split.
 				forgotten = append(forgotten, p)
 			} else if recreated {
-				e.successors[p] = nil
+				e.awaitReturn(p)
 			}
 		case recreated:
 			return &recreatedError{k.Topic}
-		case !slices.Contains(missing, k.Topic):
-			missing = append(missing, k.Topic)
+		default:
+			lost = append(lost, p)
 		}
 	}
 	e.forget(forgotten)
-	if e.missedAgain(missing) {
+	if missing := topicsOf(lost); e.missedAgain(missing) {
 		return fmt.Errorf("kafka source: while reading: %w", e.config.MissingTopics(missing...))
 	}
 	return nil
@@ -276,11 +284,13 @@ func (e *enumerator) assignTo(subtask int) error {
 	if e.restarting[subtask] > 0 {
 		return nil
 	}
+	e.placeUnassigned()
 	var own []Split
 	// A reader drops all splits of a recreated topic by its name, so it gets new ones only after it has done that.
-	recreated := e.recreatedTopicsOf(subtask)
+	recreated := e.unreturned[subtask]
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
-		mine := owner(s.partition(), e.ctx.Parallelism()) == subtask && e.config.reads(s.Topic) && !recreated[s.Topic]
+		owner, isRead := e.owners.of[s.partition()]
+		mine := isRead && owner == subtask && recreated[s.Topic] == 0
 		if mine {
 			own = append(own, s)
 			e.assigned[s.partition()] = true
@@ -302,29 +312,37 @@ func (e *enumerator) assignTo(subtask int) error {
 	return nil
 }
 
+// placeUnassigned gives an owner to each unassigned partition of the topics that the source reads.
+func (e *enumerator) placeUnassigned() {
+	var parts []partition
+	for _, s := range e.unassigned {
+		if _, placed := e.owners.of[s.partition()]; !placed && e.config.reads(s.Topic) {
+			parts = append(parts, s.partition())
+		}
+	}
+	e.owners.place(parts)
+}
+
 // endAssignment sends an empty assignment once the partitions are known. The reader can then finish its
 // initial load, and holds back no watermark if it has no partitions.
 func (e *enumerator) endAssignment(subtask int) error {
 	if !e.ready {
 		return nil
 	}
-	if len(e.recreatedTopicsOf(subtask)) > 0 {
+	if len(e.unreturned[subtask]) > 0 {
 		return nil // The new topic is part of the reader's backlog.
 	}
 	return e.ctx.Assign(subtask)
 }
 
-// owner returns the subtask that reads a partition. The partitions of a topic are distributed
-// round-robin, starting at a subtask that depends on the topic's name.
-func owner(p partition, parallelism int) int {
-	h := fnv.New32a()
-	h.Write([]byte(p.topic))
-	return int((uint64(h.Sum32())*31 + uint64(p.number)) % uint64(parallelism))
-}
-
-// AddSplitsBack keeps the splits for the next registration of the subtask.
+// AddSplitsBack keeps the splits for the next registration of their owner.
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	e.unassign(splits...)
+	for _, s := range splits {
+		if e.config.reads(s.Topic) {
+			e.owners.noteReturned(s.partition(), subtask)
+		}
+	}
 	if e.renewsReturned {
 		e.restartRegion(splits, subtask)
 	}
@@ -340,8 +358,8 @@ func (e *enumerator) unassign(splits ...Split) {
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {
 	s := Enumeration{Started: e.started, Unassigned: slices.Clone(e.unassigned)}
-	for _, p := range e.order {
-		s.Known = append(s.Known, e.known[p])
+	for _, k := range e.known.All() {
+		s.Known = append(s.Known, k)
 	}
 	return s, nil
 }

@@ -104,11 +104,15 @@ func (f *fetcher) finishBatch(r *activeSplit, into elementBatch) {
 	if r.ended() {
 		into.Finished = true
 		f.stop(r.partition())
+		f.takeHeld(r)
 		delete(f.splits, r.partition())
 		delete(f.byID, r.id)
 		delete(f.paused, r.partition())
 		delete(f.outOfTurn, r.partition())
-		f.applyPauses([]partition{r.partition()}) // The partition of a deleted topic may return.
+		f.notePause(r.partition()) // The partition of a deleted topic may return.
+		if len(f.splits) == 0 {    // No poll may follow.
+			f.changes.apply(f.client)
+		}
 		return
 	}
 	f.probe.moved(r.partition(), r.Next)
@@ -117,9 +121,9 @@ func (f *fetcher) finishBatch(r *activeSplit, into elementBatch) {
 // decodeNext decodes at most one batch from the polled records.
 func (f *fetcher) decodeNext(into elementBatch) {
 	for len(f.undecoded) > 0 && f.failed == nil {
-		l := &f.undecoded[0]
+		l := &f.undecoded[len(f.undecoded)-1]
 		r := f.splits[l.part]
-		if r == nil { // The split has ended since the poll.
+		if r == nil || r.rewinds != l.rewinds { // The split has ended or was rewound since the poll.
 			f.takeUndecoded()
 			continue
 		}
@@ -166,10 +170,12 @@ func (f *fetcher) decodeNext(into elementBatch) {
 	}
 }
 
-// takeUndecoded removes and returns the first element of undecoded.
+// takeUndecoded removes and returns the next element of undecoded.
 func (f *poller) takeUndecoded() fetched {
-	l := f.undecoded[0]
-	f.undecoded[0], f.undecoded = fetched{}, f.undecoded[1:]
+	last := len(f.undecoded) - 1
+	l := f.undecoded[last]
+	f.undecoded[last] = fetched{}
+	f.undecoded = f.undecoded[:last]
 	return l
 }
 

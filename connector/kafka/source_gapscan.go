@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -51,17 +52,11 @@ func (f *poller) finishQuietSplits(ctx context.Context) {
 // quietByLeader returns the bounded, unpaused splits that have not advanced since the last call,
 // grouped by partition leader.
 func (f *poller) quietByLeader() map[int32][]*activeSplit {
-	paused := map[partition]bool{}
-	for topic, numbers := range f.client.PauseFetchPartitions(nil) {
-		for _, n := range numbers {
-			paused[partition{topic, n}] = true
-		}
-	}
 	silent := map[int32][]*activeSplit{}
 	for p, r := range f.splits {
 		moved := r.Next != r.nextAtScan
 		r.nextAtScan = r.Next
-		if moved || r.Stop == NoStop || paused[p] {
+		if moved || r.Stop == NoStop || f.isPaused(p) {
 			continue
 		}
 		if leader, _, err := f.client.PartitionLeader(p.topic, p.number); err == nil && leader >= 0 {
@@ -76,7 +71,9 @@ func (f *poller) quietByLeader() map[int32][]*activeSplit {
 // errors, because the client fetches the same offsets and reports them.
 func (f *poller) scanGaps(ctx context.Context, leader int32, silent []*activeSplit) (further []*activeSplit) {
 	req := f.config.scanRequest(len(silent))
+	names, asked := map[[16]byte]string{}, map[partition]*activeSplit{}
 	for _, r := range silent {
+		names[r.TopicID], asked[r.partition()] = r.Topic, r
 		r.emptyTo = max(r.emptyTo, r.Next)
 		topic := scanTopic(r.Split, r.emptyTo)
 		topic.Partitions[0].PartitionMaxBytes /= int32(len(silent))
@@ -89,7 +86,7 @@ func (f *poller) scanGaps(ctx context.Context, leader int32, silent []*activeSpl
 	for _, t := range answer.(*kmsg.FetchResponse).Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			r := findSplit(silent, t, p.Partition)
+			r := asked[partition{cmp.Or(t.Topic, names[t.TopicID]), p.Partition}] // A newer response has only the id.
 			if r == nil || p.ErrorCode != 0 || !f.skipGap(r, p) {
 				continue
 			}
@@ -102,15 +99,6 @@ func (f *poller) scanGaps(ctx context.Context, leader int32, silent []*activeSpl
 		}
 	}
 	return further
-}
-
-func findSplit(rs []*activeSplit, t kmsg.FetchResponseTopic, number int32) *activeSplit {
-	for _, r := range rs {
-		if r.Partition == number && (r.Topic == t.Topic || t.Topic == "" && r.TopicID == t.TopicID) {
-			return r
-		}
-	}
-	return nil
 }
 
 // skipGap advances r.emptyTo past the offsets in a response, and reports whether it has advanced.

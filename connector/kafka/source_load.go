@@ -5,23 +5,49 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/amortize"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
+
+// initialLoad is a reader's progress through its initial load.
+type initialLoad struct {
+	goal amortize.Goal
+	// backlog is the last result of countBacklog.
+	backlog int64
+}
 
 // InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends at the high
 // watermarks that the reader has seen first. The last stable offsets would leave out the committed
 // records that follow an open transaction.
 func (r *reader) InitialBacklog() (records int64, ok bool) {
-	splits, err := r.splitReader.Snapshot(0)
-	if err != nil || !r.assigned {
+	if !r.assigned {
 		return -1, true
 	}
-	records = r.probe.initialBacklog(splits)
+	isLoading := func(id string) bool { return r.positions[id] != nil && r.probe.backlogOf(*r.positions[id]) != 0 }
+	if r.load.goal.NeedsPass(len(r.positions), r.assignments, isLoading) {
+		r.load.backlog = r.countBacklog()
+	}
+	records = r.load.backlog
 	if records == 0 && r.probe.config.stop != nil {
 		return -1, true // A bounded source is loaded at its end.
 	}
 	return records, true
+}
+
+// countBacklog returns the sum of probe.backlogOf over the splits, or -1 if that is not known for some split.
+func (r *reader) countBacklog() (offsets int64) {
+	for id, s := range r.positions {
+		backlog := r.probe.backlogOf(*s)
+		if backlog != 0 {
+			r.load.goal.Behind(id)
+		}
+		if backlog < 0 {
+			return -1
+		}
+		offsets += backlog
+	}
+	return offsets
 }
 
 // noteEnds keeps the first high watermark of each partition, unless the log has become shorter.
@@ -35,22 +61,19 @@ func (p *probe) noteEnds(ends map[partition]int64) {
 	}
 }
 
-// initialBacklog returns the number of offsets between the emitted positions of splits and the end of
-// the load, or -1 if an end is not known yet. A position also passes markers and aborted records.
-func (p *probe) initialBacklog(splits []Split) (offsets int64) {
+// backlogOf returns the number of offsets between the emitted position of a split and the end of
+// the load, or -1 if that end is not known yet. A position also passes markers and aborted records.
+func (p *probe) backlogOf(s Split) int64 {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, s := range splits {
-		end, ok := p.initialEnds[s.partition()]
-		if !ok {
-			return -1
-		}
-		if s.Stop != NoStop {
-			end = s.Stop
-		}
-		offsets += max(0, end-p.passedLocked(s))
+	end, ok := p.initialEnds[s.partition()]
+	p.mu.Unlock()
+	if !ok {
+		return -1
 	}
-	return offsets
+	if s.Stop != NoStop {
+		end = s.Stop
+	}
+	return max(0, end-p.passed(s))
 }
 
 // warnIfTransactionDelays warns if a scheduled run has read a partition up to an open transaction within its backlog.
@@ -68,8 +91,10 @@ func (p *probe) warnIfTransactionDelays(ctx context.Context) {
 	}
 }
 
-// passedLocked returns the offset before which a split at its emitted position has nothing left to deliver.
-func (p *probe) passedLocked(s Split) int64 {
+// passed returns the offset before which a split at its emitted position has nothing left to deliver.
+func (p *probe) passed(s Split) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if pr := p.partitions[s.partition()]; pr != nil && s.Next >= pr.Next {
 		return max(s.Next, pr.emptyTo)
 	}

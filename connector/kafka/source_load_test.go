@@ -13,7 +13,7 @@ func TestInitialLoadEndsAtTheFirstHighWatermark(t *testing.T) {
 	p := newProbed(c, topic)
 	want := func(emitted, backlog int64) {
 		t.Helper()
-		if got := p.initialBacklog([]Split{p.split.At(emitted, -1)}); got != backlog {
+		if got := p.backlogOf(p.split.At(emitted, -1)); got != backlog {
 			t.Errorf("at offset %d the backlog is %d, want %d", emitted, got, backlog)
 		}
 	}

@@ -85,36 +85,49 @@ func (a offsetChecker) checkOnce(ctx context.Context, splits []Split) ([]Split, 
 			return nil, err
 		}
 	}
+	resumed := map[string][]Split{}
 	for _, s := range admitted {
 		if a.config.table && starts[s.partition()] < s.Next && s.Next < stable[s.partition()] {
-			a.checkTombstones(ctx, s)
+			resumed[s.Topic] = append(resumed[s.Topic], s)
 		}
+	}
+	for topic, splits := range resumed {
+		a.checkTombstones(ctx, topic, splits)
 	}
 	return admitted, nil
 }
 
-// checkTombstones warns if compaction may have removed unread tombstones of a table's split.
-func (a offsetChecker) checkTombstones(ctx context.Context, s Split) {
+// checkTombstones warns if compaction may have removed unread tombstones of a table's splits. It takes all splits of
+// a topic, because each request lists the whole topic.
+func (a offsetChecker) checkTombstones(ctx context.Context, topic string, splits []Split) {
 	log := health.Logger(a.counter.Context())
-	switch kept, err := a.tombstonesKeptFrom(ctx, s.partition()); {
-	case ctx.Err() != nil:
-	case err != nil:
-		log.Warn(uncheckedTombstones, "topic", s.Topic, "error", err)
-	case s.Next < kept:
-		log.Warn("the table resumes at records that are compacted or older than delete.retention.ms, so it may keep deleted rows; "+
-			"if the job was stopped or behind for that long, empty the destination and start with --fresh",
-			"partition", s.partition().String(), "offset", s.Next)
+	kept, err := a.tombstonesKeptFrom(ctx, topic, partitionsOf(splits))
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		log.Warn(uncheckedTombstones, "topic", topic, "error", err)
+		return
+	}
+	for _, s := range splits {
+		if s.Next < kept[s.partition()] {
+			log.Warn("the table resumes at records that are compacted or older than delete.retention.ms, "+
+				"so it may keep deleted rows; "+
+				"if the job was stopped or behind for that long, empty the destination and start with --fresh",
+				"partition", s.partition().String(), "offset", s.Next)
+		}
 	}
 }
 
-// tombstonesKeptFrom returns the offset from which no tombstone is old enough to be removed.
-func (a offsetChecker) tombstonesKeptFrom(ctx context.Context, p partition) (int64, error) {
-	retention, err := tombstoneRetention(ctx, a.adm, p.topic)
+// tombstonesKeptFrom returns the offsets from which no tombstone is old enough to be removed, or nil if none is.
+func (a offsetChecker) tombstonesKeptFrom(
+	ctx context.Context, topic string, parts []partition,
+) (map[partition]int64, error) {
+	retention, err := tombstoneRetention(ctx, a.adm, topic)
 	if err != nil || retention >= time.Now().UnixMilli() {
-		return 0, err
+		return nil, err
 	}
-	offsets, err := resolver{adm: a.adm}.after(ctx, time.Now().UnixMilli()-retention, []partition{p})
-	return offsets[p], err
+	return resolver{adm: a.adm}.after(ctx, time.Now().UnixMilli()-retention, parts)
 }
 
 // reposition applies the MissingOffset policy to a split whose next offset does not exist. A split

@@ -12,66 +12,61 @@ import (
 
 // PauseSplits implements splitreader.Pauser.
 func (f *poller) PauseSplits(pause, resume []string) {
-	var changed []partition
 	for i, id := range slices.Concat(pause, resume) {
 		p, ok := f.byID[id]
 		if !ok {
 			continue
 		}
-		changed = append(changed, p)
 		f.paused[p] = i < len(pause)
 		f.direct.Pause(p.topic, p.number, f.paused[p])
-		if r := f.splits[p]; r != nil && !f.paused[p] && len(r.held) > 0 {
-			f.undecoded = slices.Insert(f.undecoded, 0, r.held...)
-			r.held, r.heldBytes = nil, 0
+		f.notePause(p)
+		if r := f.splits[p]; r != nil && !f.paused[p] {
+			for _, l := range slices.Backward(f.takeHeld(r)) {
+				f.undecoded = append(f.undecoded, l)
+			}
 		}
 	}
-	f.applyPauses(changed)
 }
 
-// applyPauses pauses or resumes the fetching of partitions, according to paused and outOfTurn.
-func (f *poller) applyPauses(parts []partition) {
-	pause, resume := map[string][]int32{}, map[string][]int32{}
-	for _, p := range parts {
-		if f.paused[p] || f.outOfTurn[p] {
-			pause[p.topic] = append(pause[p.topic], p.number)
-		} else {
-			resume[p.topic] = append(resume[p.topic], p.number)
-		}
-	}
-	f.client.PauseFetchPartitions(pause)
-	f.client.ResumeFetchPartitions(resume)
+// notePause makes the client pause or resume a partition, according to paused and outOfTurn.
+func (f *poller) notePause(p partition) { f.changes.pause(p, f.isPaused(p)) }
+
+func (f *poller) isPaused(p partition) bool { return f.paused[p] || f.outOfTurn[p] }
+
+// takeHeld removes and returns the held records of a split.
+func (f *poller) takeHeld(r *activeSplit) []fetched {
+	held := r.held
+	f.heldBytes -= r.heldBytes
+	r.held, r.heldBytes = nil, 0
+	return held
 }
 
 // hold keeps the polled records of a paused split until the split is resumed. If they exceed the
 // allowance, hold drops them instead, and they are fetched again. Waiting for room could
 // stall the splits that the paused split waits for.
 func (f *poller) hold(r *activeSplit, l fetched) {
-	var others int64
-	for _, other := range f.splits {
-		others += other.heldBytes
-	}
 	size := l.bytes()
-	if f.limiter != nil && others > 0 && others+size > f.limiter.HeldLimit() {
+	if f.limiter != nil && f.heldBytes > 0 && f.heldBytes+size > f.limiter.HeldLimit() {
 		f.rewind(r)
 		return
 	}
 	l.detach()
 	r.held, r.heldBytes = append(r.held, l), r.heldBytes+size
+	f.heldBytes += size
 }
 
 // rewind drops all undecoded records of a split, and makes the fetches continue at r.Next.
 func (f *poller) rewind(r *activeSplit) {
-	r.held, r.heldBytes = nil, 0
-	f.undecoded = slices.DeleteFunc(f.undecoded, func(l fetched) bool { return l.part == r.partition() })
+	f.takeHeld(r)
+	r.rewinds++
 	if f.direct.Active() {
 		f.direct.Rewind(r.Topic, r.Partition, r.Next)
 		return
 	}
-	if slices.Contains(f.recheck, r) {
+	if r.isRechecked {
 		return // start assigns the partition again.
 	}
-	f.seek(r.partition(), r.nextOffset())
+	f.changes.seek(r.partition(), r.nextOffset())
 }
 
 // bytes returns the memory of the records after detach.

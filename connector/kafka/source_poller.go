@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -30,15 +29,21 @@ type poller struct {
 	// refused is canceled, with the cause, when a broker permanently refuses connections.
 	refused context.Context
 
-	splits    map[partition]*activeSplit
-	byID      map[string]partition
-	added     []Split             // new splits whose offsets are not checked yet
-	recheck   []*activeSplit      // splits whose offsets must be checked again
-	toReport  []*activeSplit      // splits that have ended or were repositioned
-	undecoded []fetched           // polled records that wait for decoding
-	suspect   map[string]struct{} // topics that may have been deleted
-	failed    error               // returned by Fetch once no batch is produced
-	deleted   sync.Map            // splits of deleted topics, by id, until the reader returns them
+	splits   map[partition]*activeSplit
+	byID     map[string]partition
+	added    []Split             // new splits whose offsets are not checked yet
+	recheck  []*activeSplit      // splits whose offsets must be checked again
+	toReport []*activeSplit      // splits that have ended or were repositioned
+	suspect  map[string]struct{} // topics that may have been deleted
+	failed   error               // returned by Fetch once no batch is produced
+	deleted  sync.Map            // splits of deleted topics, by id, until the reader returns them
+
+	// undecoded holds the polled records that wait for decoding. The next ones are last, so that a resumed split can
+	// put its held records before all others without moving them.
+	undecoded []fetched
+	// heldBytes is the sum over all splits.
+	heldBytes int64
+	changes   clientChanges
 
 	// limiter is nil if the user has set the size of fetches.
 	limiter *fetch.Limiter
@@ -64,19 +69,15 @@ type activeSplit struct {
 	// held has the records from Next on that were polled before the split was paused.
 	held      []fetched
 	heldBytes int64
+	// rewinds counts the calls of rewind, each of which makes the records that were polled before it obsolete.
+	rewinds int
+	// isRechecked is true once the split is in poller.recheck.
+	isRechecked bool
 }
 
 // nextOffset returns the position from which the client must fetch.
 func (r *activeSplit) nextOffset() kgo.Offset {
 	return kgo.NewOffset().At(r.Next).WithEpoch(r.LeaderEpoch)
-}
-
-// addOffset adds the split's position to an assignment for the client.
-func (r *activeSplit) addOffset(offsets map[string]map[int32]kgo.Offset) {
-	if offsets[r.Topic] == nil {
-		offsets[r.Topic] = map[int32]kgo.Offset{}
-	}
-	offsets[r.Topic][r.Partition] = r.nextOffset()
 }
 
 // fetched holds the records or the batches of one partition from one poll.
@@ -85,6 +86,7 @@ type fetched struct {
 	records  []*kgo.Record
 	batches  *fetch.Batches
 	detached bool // see detach
+	rewinds  int  // that of the split at the time of the poll
 }
 
 // meter is the part of a reader's context that records metrics.
@@ -130,8 +132,10 @@ func (f *poller) start(ctx context.Context) error {
 		return fmt.Errorf("kafka source: %w", err)
 	}
 	f.endDirect()
-	offsets := map[string]map[int32]kgo.Offset{}
 	for i, s := range admitted {
+		if old := f.splits[s.partition()]; old != nil {
+			f.takeHeld(old) // The records are fetched again.
+		}
 		r := &activeSplit{Split: s, id: s.SplitID(), nextAtScan: s.Next}
 		f.splits[s.partition()] = r
 		f.bounded = f.bounded || s.Stop != NoStop
@@ -142,12 +146,12 @@ func (f *poller) start(ctx context.Context) error {
 			continue
 		}
 		f.probe.watch(s)
-		r.addOffset(offsets)
+		f.changes.add(s.partition(), r.nextOffset())
 	}
 	f.added = nil
 	f.recheck = nil
 	f.lastScan = time.Now()
-	f.client.AddConsumePartitions(offsets)
+	f.changes.apply(f.client)
 	return nil
 }
 
@@ -158,13 +162,18 @@ func (f *poller) CaughtUp(s Split) time.Time { return f.probe.caughtUp(s) }
 func (f *poller) stop(p partition) {
 	f.probe.forget(p)
 	f.direct.Remove(p.topic, p.number)
-	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
+	f.changes.remove(p)
 }
 
-// seek makes the client continue a partition at an offset.
-func (f *poller) seek(p partition, offset kgo.Offset) {
-	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
-	f.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{p.topic: {p.number: offset}})
+// enqueue adds the result of a poll to undecoded.
+func (f *poller) enqueue(polled []fetched) {
+	for i, l := range polled {
+		if r := f.splits[l.part]; r != nil {
+			polled[i].rewinds = r.rewinds
+		}
+	}
+	slices.Reverse(polled)
+	f.undecoded = append(polled, f.undecoded...)
 }
 
 // poll waits for records and handles the errors of partitions. It returns early if a broker refuses
@@ -189,7 +198,9 @@ func (f *poller) poll(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, fetch.TurnLength)
 		defer cancel()
 	}
+	f.changes.apply(f.client)
 	fetches := f.client.PollFetches(ctx)
+	var polled []fetched
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		part := partition{p.Topic, p.Partition}
 		if fetch.IsRefused(p.FetchPartition) {
@@ -202,7 +213,7 @@ func (f *poller) poll(ctx context.Context) {
 			f.refetchDoubtfulGap(r, &p.FetchPartition)
 		}
 		if len(p.Records) > 0 {
-			f.undecoded = append(f.undecoded, fetched{part: part, records: p.Records})
+			polled = append(polled, fetched{part: part, records: p.Records})
 			if r := f.splits[part]; r != nil {
 				r.lagging = p.Records[len(p.Records)-1].Offset+1 < f.config.readable(p.FetchPartition)
 			}
@@ -213,10 +224,12 @@ func (f *poller) poll(ctx context.Context) {
 			f.handleFetchError(part, p.Err)
 		}
 	})
+	f.enqueue(polled)
 	if f.limiter != nil {
 		f.limiter.SetLagging(f.countLagging())
 		f.takeTurns(fetches)
 	}
+	f.changes.apply(f.client) // The client fetches while the records are decoded.
 	f.tryDirect(errors.Is(context.Cause(ctx), errQuiet))
 }
 
@@ -232,7 +245,7 @@ func (f *poller) refetchDoubtfulGap(r *activeSplit, p *kgo.FetchPartition) {
 		gap = kgo.NewOffset().At(p.Records[n-1].Offset + 1).WithEpoch(p.Records[n-1].LeaderEpoch)
 	}
 	p.Records, p.Err = p.Records[:n], nil
-	f.seek(r.partition(), gap)
+	f.changes.seek(r.partition(), gap)
 }
 
 func (f *poller) countLagging() (n int64) {
@@ -275,7 +288,8 @@ func (f *poller) handleFetchError(p partition, err error) {
 	case errors.Is(err, kerr.OffsetOutOfRange) && r != nil:
 		// The client would repeat this fetch in a busy loop. Stop fetching, and check the offset as
 		// at startup once the polled records are decoded.
-		if !slices.Contains(f.recheck, r) {
+		if !r.isRechecked {
+			r.isRechecked = true
 			f.stop(p)
 			f.recheck = append(f.recheck, r)
 		}
@@ -340,11 +354,10 @@ func (f *poller) Close() error {
 	f.probe.close()
 	// The client begins to fetch an added partition when its metadata arrives, even while it closes. A
 	// response to that fetch would never be polled, and would keep a goroutine of the client alive.
-	numbers := map[string][]int32{}
 	for p := range f.splits {
-		numbers[p.topic] = append(numbers[p.topic], p.number)
+		f.changes.remove(p)
 	}
-	f.client.RemoveConsumePartitions(numbers)
+	f.changes.apply(f.client)
 	f.direct.CloseSessions()
 	f.client.Close()
 	f.direct.Close()
@@ -374,8 +387,8 @@ func (f *poller) takeTurns(fetches kgo.Fetches) {
 		if f.turns.Waiting[f.leaderOf(p)] {
 			f.outOfTurn[p] = true
 		}
+		f.notePause(p)
 	}
-	f.applyPauses(slices.Collect(maps.Keys(f.splits)))
 }
 
 // leaderOf returns the leader of a partition, or -1 if it is unknown.

@@ -31,7 +31,8 @@ func TestClosingReaderBeginsNoFetch(t *testing.T) {
 	add := func(topic string) {
 		r := &activeSplit{Split: Split{Topic: topic, LeaderEpoch: -1}}
 		f.splits[r.partition()] = r
-		f.seek(r.partition(), kgo.NewOffset().At(0))
+		f.changes.seek(r.partition(), kgo.NewOffset().At(0))
+		f.changes.apply(cl)
 	}
 	add(first)
 	cl.PollFetches(c.deadline())

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -250,11 +249,20 @@ type partition struct {
 func (p partition) String() string { return fmt.Sprintf("%s[%d]", p.topic, p.number) }
 
 func topicsOf(parts []partition) []string {
-	topics := make([]string, 0, 1)
+	topics, seen := make([]string, 0, 1), map[string]bool{}
 	for _, p := range parts {
-		if !slices.Contains(topics, p.topic) {
+		if !seen[p.topic] {
+			seen[p.topic] = true
 			topics = append(topics, p.topic)
 		}
 	}
 	return topics
+}
+
+func setOf(topics []string) map[string]bool {
+	set := make(map[string]bool, len(topics))
+	for _, topic := range topics {
+		set[topic] = true
+	}
+	return set
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/emitted"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/backoff"
@@ -26,6 +27,11 @@ type reader struct {
 	deleted *sync.Map // shared with the fetcher; see poller.deleted
 	// assigned is true once an empty assignment has arrived, which follows the partitions of a discovery.
 	assigned bool
+	// positions has the unfinished splits by id, with Next at the emitted position. assignments counts the calls of
+	// AddSplits.
+	positions   map[string]*Split
+	assignments int
+	load        initialLoad
 	// untrack is nil unless the reader has offered its tail.
 	untrack func()
 
@@ -57,6 +63,7 @@ type consumer struct {
 // a group. It is a separate client because the fetcher closes its own.
 func newReader(ctx connector.ReaderContext, f *fetcher, committer *kgo.Client) *reader {
 	r := &reader{ctx: ctx, probe: f.probe, deleted: &f.deleted, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
+	r.positions = map[string]*Split{}
 	if committer != nil {
 		r.group = &groupCommitter{
 			group: f.config.group, client: committer, adm: kadm.NewClient(committer), log: ctx.Logger(), count: ctx.Count,
@@ -65,6 +72,13 @@ func newReader(ctx connector.ReaderContext, f *fetcher, committer *kgo.Client) *
 	}
 	return r
 }
+
+// observing returns the context for the splitReader, which keeps r.positions up to date.
+func (r *reader) observing() connector.ReaderContext {
+	return emitted.Context{ReaderContext: r.ctx, Moved: r.moved}
+}
+
+func (r *reader) moved(id string, next int64) { r.positions[id].Next = next }
 
 func (r *reader) Start() error {
 	if r.group != nil {
@@ -86,6 +100,10 @@ func (r *reader) CaughtUp(split string) (time.Time, bool) {
 func (r *reader) AddSplits(splits []Split) error {
 	r.assigned = r.assigned || len(splits) == 0
 	r.trackOffsets(splits)
+	r.assignments++
+	for _, s := range splits {
+		r.positions[s.SplitID()] = &s
+	}
 	return r.splitReader.AddSplits(splits)
 }
 

@@ -101,7 +101,7 @@ const otherClusterWarning = "all topics of the Kafka source's pattern seem to be
 
 // allRecreated reports whether a topic that the source knows has another id, and no topic has kept its id.
 func (e *enumerator) allRecreated(d *discovery) (recreated bool) {
-	for _, k := range e.known {
+	for _, k := range e.known.All() {
 		t, exists := d.topics[k.Topic]
 		if exists && !isRecreated(k.TopicID, t.ID) {
 			return false

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/base/amortize"
 )
 
 // tail implements connector.Tail for the reader of an unbounded source.
@@ -20,6 +22,8 @@ type tail struct{ *reader }
 type unreachedEnds struct {
 	mu      sync.Mutex
 	offsets map[partition]int64
+	// goals has the progress of each reader that has been asked.
+	goals map[*reader]*amortize.Goal
 }
 
 func (u *unreachedEnds) String() string {
@@ -49,7 +53,7 @@ func (t tail) End(ctx context.Context) (any, error) {
 		return nil, fmt.Errorf("%s: %w", failure.address, failure.err)
 	}
 	maps.DeleteFunc(ends, func(_ partition, end int64) bool { return end == 0 })
-	return &unreachedEnds{offsets: ends}, nil
+	return &unreachedEnds{offsets: ends, goals: map[*reader]*amortize.Goal{}}, nil
 }
 
 // partitions returns the partitions of the topics that discoverer.list selects. Unlike a discovery, it cannot leave
@@ -72,7 +76,7 @@ func (t tail) partitions(ctx context.Context) (parts []progress, err error) {
 			continue
 		}
 		name, err := *topic.Topic, kerr.ErrorForCode(topic.ErrorCode)
-		switch named := slices.Contains(c.topics, name); {
+		switch named := c.named[name]; {
 		case named && errors.Is(err, kerr.UnknownTopicOrPartition):
 			return nil, c.MissingTopics(name)
 		case err != nil && (named || kerr.IsRetriable(err)):
@@ -87,15 +91,24 @@ func (t tail) partitions(ctx context.Context) (parts []progress, err error) {
 }
 
 func (t tail) Reached(end any) bool {
-	splits, _ := t.splitReader.Snapshot(0) // It cannot fail.
 	u := end.(*unreachedEnds)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	t.probe.mu.Lock()
-	defer t.probe.mu.Unlock()
-	for _, s := range splits {
-		if t.probe.passedLocked(s) >= u.offsets[s.partition()] {
-			delete(u.offsets, s.partition())
+	if u.goals[t.reader] == nil {
+		u.goals[t.reader] = new(amortize.Goal)
+	}
+	goal := u.goals[t.reader]
+	isBehind := func(id string) bool {
+		s := t.positions[id]
+		return s != nil && t.probe.passed(*s) < u.offsets[s.partition()]
+	}
+	if goal.NeedsPass(len(t.positions), t.assignments, isBehind) {
+		for id, s := range t.positions {
+			if isBehind(id) {
+				goal.Behind(id)
+			} else {
+				delete(u.offsets, s.partition())
+			}
 		}
 	}
 	return len(u.offsets) == 0

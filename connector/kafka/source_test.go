@@ -512,7 +512,7 @@ func (a assignments) Assign(subtask int, splits ...Split) error {
 func TestReaderWithoutPartitionIsNotified(t *testing.T) {
 	parallel(t)
 	ctx := assignments{parallelism: 3, splits: map[int]int{}}
-	e := newEnumerator(ctx, &sourceConfig{topics: []string{"t"}}, nil, nil)
+	e := newEnumerator(ctx, new(newSourceConfig("t", nil)), nil, nil)
 	serveAll := func() {
 		for subtask := range ctx.parallelism {
 			if err := e.assignTo(subtask); err != nil {
@@ -534,20 +534,5 @@ func TestReaderWithoutPartitionIsNotified(t *testing.T) {
 	}
 	if len(ctx.splits) != 3 || none != 1 {
 		t.Errorf("assigned %v, want one partition to each of two readers, and none to the third", ctx.splits)
-	}
-}
-
-func TestOwnersAreEven(t *testing.T) {
-	parallel(t)
-	for _, parallelism := range []int{1, 2, 3, 8} {
-		load := make([]int, parallelism)
-		for p := range int32(24) {
-			load[owner(partition{"some-topic", p}, parallelism)]++
-		}
-		for _, n := range load {
-			if n != 24/parallelism {
-				t.Errorf("parallelism %d: %v partitions", parallelism, load)
-			}
-		}
 	}
 }

@@ -90,7 +90,7 @@ func (o *fetchOrder) order(lag map[string]map[int32]int64, topics []string, numb
 			h.requests, h.bytes = requests, max(h.bytes, most-maxDeficit)
 			o.parts[partition{topic, n}] = h
 		}
-		ns = slices.SortedFunc(slices.Values(ns), func(a, b int32) int { return cmp.Compare(rank(topic, a), rank(topic, b)) })
+		ns = sortedByRank(ns, func(n int32) int64 { return rank(topic, n) })
 		first := slices.IndexFunc(ns, func(n int32) bool { return lag[topic][n] > 0 })
 		// The lag of an open transaction cannot be read, so the wait of a topic ends with any batch.
 		if first < 0 || byWait {
@@ -98,5 +98,23 @@ func (o *fetchOrder) order(lag map[string]map[int32]int64, topics []string, numb
 		}
 		numbers[topic], topicRank[topic] = ns, rank(topic, ns[first])
 	}
-	return slices.SortedFunc(slices.Values(topics), func(a, b string) int { return cmp.Compare(topicRank[a], topicRank[b]) }), numbers
+	return sortedByRank(topics, func(topic string) int64 { return topicRank[topic] }), numbers
+}
+
+// sortedByRank returns a sorted copy. It calls rank once for each item, because a rank costs lookups in maps.
+func sortedByRank[T any](items []T, rank func(T) int64) []T {
+	type ranked struct {
+		item T
+		rank int64
+	}
+	all := make([]ranked, len(items))
+	for i, item := range items {
+		all[i] = ranked{item, rank(item)}
+	}
+	slices.SortFunc(all, func(a, b ranked) int { return cmp.Compare(a.rank, b.rank) })
+	sorted := make([]T, len(all))
+	for i, r := range all {
+		sorted[i] = r.item
+	}
+	return sorted
 }
