@@ -71,6 +71,9 @@ func (e *enumerator) returnOwned() error {
 // equal ids.
 func (e *enumerator) takeOwned(subtask int) (own []Split) {
 	ids := e.owned[subtask]
+	if len(ids) == 0 {
+		return nil
+	}
 	delete(e.owned, subtask)
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
 		if len(ids) == 0 || !ids[s.SplitID()] {

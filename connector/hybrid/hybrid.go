@@ -178,7 +178,10 @@ func (s *Source[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restor
 
 // NewReader creates the reader of one subtask.
 func (s *Source[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, Split], error) {
-	return &reader[T]{source: s, ctx: ctx, member: -1, waiting: map[int][]Split{}, paused: map[string]bool{}}, nil
+	return &reader[T]{
+		source: s, ctx: ctx, member: -1,
+		waiting: map[int][]Split{}, isWaiting: map[string]bool{}, paused: map[string]bool{},
+	}, nil
 }
 
 func errTooFewSources(member, members int) error {

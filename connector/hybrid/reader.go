@@ -20,6 +20,7 @@ type reader[T any] struct {
 	inner           memberReader[T]
 	ended           bool            // inner has returned End, and the enumerator has been notified
 	waiting         map[int][]Split // splits of members that have not started
+	isWaiting       map[string]bool // the full ids of those splits
 	noMore          bool            // NoMoreSplits was called, possibly before the last member started
 	paused          map[string]bool // waiting splits that are paused, by full id
 	names           splitIDs
@@ -48,6 +49,7 @@ func (r *reader[T]) AddSplits(splits []Split) error {
 			return fmt.Errorf("hybrid source: split %s of an earlier source arrived while the reader is at source %d", s.SplitID(), r.member+1)
 		default:
 			r.waiting[s.Member] = append(r.waiting[s.Member], s)
+			r.isWaiting[s.SplitID()] = true
 		}
 	}
 	endsLoad := len(splits) == 0 && r.readsLast() // See connector.LoadReporter.
@@ -126,7 +128,9 @@ func (r *reader[T]) resume() error {
 	delete(r.waiting, r.member)
 	var pause []string
 	for _, s := range splits {
-		if id := s.SplitID(); r.paused[id] {
+		id := s.SplitID()
+		delete(r.isWaiting, id)
+		if r.paused[id] {
 			pause = append(pause, s.ID)
 			delete(r.paused, id)
 		}
@@ -255,15 +259,13 @@ func (r *reader[T]) PauseSplits(pause, resume []string) error {
 			return err
 		}
 	}
-	for _, splits := range r.waiting {
-		for _, s := range splits {
-			switch id := s.SplitID(); {
-			case slices.Contains(resume, id):
-				delete(r.paused, id)
-			case slices.Contains(pause, id):
-				r.paused[id] = true
-			}
+	for _, id := range pause {
+		if r.isWaiting[id] {
+			r.paused[id] = true
 		}
+	}
+	for _, id := range resume {
+		delete(r.paused, id)
 	}
 	return nil
 }

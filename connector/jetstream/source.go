@@ -161,7 +161,8 @@ func (s *StreamSource[T]) NewReader(ctx connector.ReaderContext) (connector.Read
 	}
 	r := newReader(ctx, &s.config)
 	open := func() (splitreader.SplitReader[T, Split], error) { return newDecoder(s, &fetcher{reader: r}), nil }
-	splits := splitreader.NewWith(ctx, open, splitreader.FetcherPerSplit[Split]())
+	splits := splitreader.NewWith(r.observing(), open, splitreader.FetcherPerSplit[Split](),
+		splitreader.OnFinished(r.finished))
 	r.splitReader = splits
 	return &typedReader[T]{r, splits}, nil
 }

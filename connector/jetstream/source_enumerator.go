@@ -59,7 +59,13 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, rest
 }
 
 func without(filters, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(filters), func(f string) bool { return slices.Contains(others, f) })
+	others = slices.Sorted(slices.Values(others))
+	return slices.DeleteFunc(slices.Clone(filters), func(f string) bool { return hasFilter(others, f) })
+}
+
+func hasFilter(sorted []string, filter string) bool {
+	_, found := slices.BinarySearch(sorted, filter)
+	return found
 }
 
 // checkChange refuses the settings that the restored positions cannot serve.
@@ -187,8 +193,8 @@ func (e *enumerator) AddReader(subtask int) error {
 	}
 	var splits []Split
 	e.state.Unassigned = slices.DeleteFunc(e.state.Unassigned, func(c cursor) bool {
-		index := slices.Index(e.config.filters, c.Filter)
-		owned := index >= 0 && index%e.ctx.Parallelism() == subtask
+		index, selected := slices.BinarySearch(e.config.filters, c.Filter)
+		owned := selected && index%e.ctx.Parallelism() == subtask
 		if owned {
 			splits = append(splits, Split{c})
 		}
@@ -203,7 +209,7 @@ func (e *enumerator) AddReader(subtask int) error {
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	var filters []string
 	for _, s := range splits {
-		selected := s.stored.Stream == e.config.stream && slices.Contains(e.config.filters, s.stored.Filter)
+		selected := s.stored.Stream == e.config.stream && hasFilter(e.config.filters, s.stored.Filter)
 		if selected || !e.startedOver {
 			e.state.Unassigned = append(e.state.Unassigned, s.stored)
 			filters = append(filters, s.stored.Filter)

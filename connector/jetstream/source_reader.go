@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,7 +14,9 @@ import (
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/emitted"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/amortize"
 )
 
 // splitReader is the part of a splitreader.Reader that does not depend on the type of the records.
@@ -42,15 +45,35 @@ type reader struct {
 	sawLarge atomic.Bool
 	// progress maps the id of each split to its *progress.
 	progress sync.Map
-	assigned bool
-	untrack  func()
+	// unfinished has the unfinished splits by id, with Next at the emitted position.
+	unfinished map[string]*cursor
+	// assignments counts the calls of AddSplits.
+	assignments int
+	// backlog is the last result of countBacklog.
+	backlog int64
+	load    amortize.Goal
+	untrack func()
 }
 
 func newReader(ctx connector.ReaderContext, c *sourceConfig) *reader {
 	conn := &connection{clientConfig: &c.clientConfig}
 	watch := newStreamWatch(func(ctx context.Context) (*natsjs.StreamInfo, error) { return conn.streamInfo(ctx) })
-	return &reader{ctx: ctx, config: c, conn: conn, window: newWindow(), watch: watch, untrack: func() {}}
+	return &reader{
+		ctx: ctx, config: c, conn: conn, window: newWindow(), watch: watch, untrack: func() {},
+		unfinished: map[string]*cursor{},
+	}
 }
+
+// observing returns the context for the splitReader, which passes on the emitted positions.
+func (r *reader) observing() connector.ReaderContext {
+	return emitted.Context{ReaderContext: r.ctx, Moved: func(id string, next int64) {
+		r.unfinished[id].Next = next
+		r.progressOf(id).emittedUpTo(next)
+	}}
+}
+
+// finished is the function of splitreader.OnFinished.
+func (r *reader) finished(id string) { delete(r.unfinished, id) }
 
 type typedReader[T any] struct {
 	*reader
@@ -58,9 +81,7 @@ type typedReader[T any] struct {
 }
 
 func (r *typedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
-	status, err := r.splits.Poll(out)
-	r.positions()
-	return status, err
+	return r.splits.Poll(out)
 }
 
 func (r *reader) Start() error {
@@ -71,11 +92,12 @@ func (r *reader) Start() error {
 }
 
 func (r *reader) AddSplits(splits []Split) error {
-	r.assigned = true
+	r.assignments++
 	for _, s := range splits {
 		p := &progress{emitted: s.stored.Next, holes: s.stored.Holes}
 		p.created.Store(s.stored.Created)
 		r.progress.Store(s.SplitID(), p)
+		r.unfinished[s.SplitID()] = &s.stored
 	}
 	return r.splitReader.AddSplits(splits)
 }
@@ -86,8 +108,7 @@ func (r *reader) progressOf(split string) *progress {
 	return found
 }
 
-// positions returns the unfinished splits at their emitted positions, and passes those on to their progress.
-func (r *reader) positions() []Split {
+func (r *reader) Snapshot(int64) ([]Split, error) {
 	splits, _ := r.splitReader.Snapshot(0) // It cannot fail.
 	for i := range splits {
 		c := &splits[i].stored
@@ -96,17 +117,15 @@ func (r *reader) positions() []Split {
 		c.Holes = p.emittedUpTo(c.Next)
 		c.AtEdge = false
 	}
-	return splits
+	return splits, nil
 }
-
-func (r *reader) Snapshot(int64) ([]Split, error) { return r.positions(), nil }
 
 // CaughtUp implements connector.CatchUpReporter.
 func (r *reader) CaughtUp(split string) (time.Time, bool) {
 	if p := r.progressOf(split); p != nil {
 		return p.caughtUp(), true
 	}
-	if split == "" && r.assigned {
+	if split == "" && r.assignments > 0 {
 		return time.Now(), true
 	}
 	return time.Time{}, true
@@ -115,20 +134,41 @@ func (r *reader) CaughtUp(split string) (time.Time, bool) {
 // InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends where the reader
 // has first seen the stream end, and that of a bounded source at its end.
 func (r *reader) InitialBacklog() (records int64, ok bool) {
-	for _, s := range r.positions() {
-		end := s.stored.Stop
-		if end == 0 {
-			end = r.progressOf(s.SplitID()).firstEnd.Load()
-		}
-		if end == 0 {
-			return -1, true
-		}
-		records += max(0, end-s.stored.Next)
+	if r.load.NeedsPass(len(r.unfinished), r.assignments, func(id string) bool { return r.backlogOf(id) != 0 }) {
+		r.backlog = r.countBacklog()
 	}
-	if !r.assigned || records == 0 && r.config.stop != nil {
+	if r.assignments == 0 || r.backlog == 0 && r.config.stop != nil {
 		return -1, true
 	}
-	return records, true
+	return r.backlog, true
+}
+
+// countBacklog returns the sum of backlogOf over the splits, or -1 if that is not known for some split.
+func (r *reader) countBacklog() (records int64) {
+	for id := range r.unfinished {
+		backlog := r.backlogOf(id)
+		if backlog != 0 {
+			r.load.Behind(id)
+		}
+		if backlog < 0 {
+			return -1
+		}
+		records += backlog
+	}
+	return records
+}
+
+// backlogOf returns the number of sequences up to the end of a split's load, or -1 if that end is not known yet.
+func (r *reader) backlogOf(id string) int64 {
+	c := r.unfinished[id]
+	if c == nil {
+		return 0
+	}
+	end := cmp.Or(c.Stop, r.progressOf(id).firstEnd.Load())
+	if end == 0 {
+		return -1
+	}
+	return max(0, end-c.Next)
 }
 
 func (r *reader) Close() error {
@@ -145,6 +185,8 @@ type streamEnd struct {
 	mu sync.Mutex
 	// unreached holds the filters whose splits are not at the end yet.
 	unreached map[string]bool
+	// goals has the progress of each reader that has been asked.
+	goals map[*reader]*amortize.Goal
 }
 
 func (e *streamEnd) String() string {
@@ -160,6 +202,7 @@ func (r *reader) End(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	e := &streamEnd{stream: r.config.stream, end: endOf(info), unreached: map[string]bool{}}
+	e.goals = map[*reader]*amortize.Goal{}
 	for _, f := range r.config.filters {
 		e.unreached[f] = true
 	}
@@ -172,9 +215,17 @@ func (r *reader) Reached(end any) bool {
 	r.watch.expect(e.end)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, s := range r.positions() {
-		if s.stored.Next >= e.end {
-			delete(e.unreached, s.stored.Filter)
+	if e.goals[r] == nil {
+		e.goals[r] = new(amortize.Goal)
+	}
+	isBehind := func(id string) bool { return r.unfinished[id] != nil && r.unfinished[id].Next < e.end }
+	if goal := e.goals[r]; goal.NeedsPass(len(r.unfinished), r.assignments, isBehind) {
+		for id, c := range r.unfinished {
+			if isBehind(id) {
+				goal.Behind(id)
+			} else {
+				delete(e.unreached, c.Filter)
+			}
 		}
 	}
 	return len(e.unreached) == 0

@@ -49,12 +49,13 @@ func (e *enumerator) restartRegion(filters []string, subtask int) {
 		return
 	}
 	e.restarting[subtask]++
+	slices.Sort(filters)
 	e.ctx.CallAsync(e.locate, func(result any, err error) error {
 		if err != nil {
 			return err
 		}
 		for i, c := range e.state.Unassigned {
-			if slices.Contains(filters, c.Filter) {
+			if hasFilter(filters, c.Filter) {
 				renewed := result.(cursor)
 				renewed.Filter = c.Filter
 				e.state.Unassigned[i] = renewed

@@ -20,7 +20,7 @@ type describedTable struct {
 	schema  tableSchema
 	decoder *rowDecoder
 	// attached holds the partitions that may have had rows before they became partitions.
-	attached []uint32
+	attached map[uint32]bool
 	// implicit is true if the publication has the table only as one of all tables of a schema or of the database.
 	implicit bool
 	// generated holds the generated columns that the job reads.
@@ -138,12 +138,13 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *client.Con
 	if !primary {
 		remedy = "FULL"
 	}
+	d.attached = map[uint32]bool{}
 	rows, _ := conn.Query(ctx, relationsQuery, d.OID, d.PrimaryKey, primary)
 	targets := []any{&r.OID, &r.Name, &r.File, &r.Attached, &r.KeyConstraint, &logged, &full, &virtual, &keyed, &deferrable, &hiddenSchema, &attached}
 	_, err := pgx.ForEachRow(rows, targets, func() error {
 		d.schema.Relations = append(d.schema.Relations, r)
 		if attached {
-			d.attached = append(d.attached, r.OID)
+			d.attached[r.OID] = true
 		}
 		switch {
 		case !logged:

@@ -88,12 +88,18 @@ func (c *tableCatalog) readMembers(ctx context.Context, conn *client.Connection,
 			return nil, err
 		}
 	}
+	names := map[uint32]string{}
+	for _, t := range c.tables {
+		for _, r := range t.schema.Relations {
+			names[r.OID] = r.Name
+		}
+	}
 	var filtered bool
 	var columns []string
 	rows, _ := conn.Query(ctx, publishedTablesQuery, publication, relations)
 	_, err := pgx.ForEachRow(rows, []any{&entry, &relation, &filtered, &columns}, func() error {
 		t := c.tableOf[relation]
-		table := t.schema.relation(relation).Name
+		table := names[relation]
 		remedy := "DROP TABLE " + table + ";"
 		if t.OID == relation {
 			t.schema.Membership, t.implicit = entry, false

@@ -144,11 +144,13 @@ func (s *Source) declaredPart(stored []tableSchema) (part []tableSchema) {
 	return part
 }
 
-func (t *tableSchema) relation(oid uint32) *relationSchema {
-	if i := slices.IndexFunc(t.Relations, func(r relationSchema) bool { return r.OID == oid }); i >= 0 {
-		return &t.Relations[i]
+// relationsByOID indexes Relations, which can hold thousands of partitions.
+func (t *tableSchema) relationsByOID() map[uint32]*relationSchema {
+	byOID := make(map[uint32]*relationSchema, len(t.Relations))
+	for i := range t.Relations {
+		byOID[t.Relations[i].OID] = &t.Relations[i]
 	}
-	return nil
+	return byOID
 }
 
 func (c *columnSchema) hasSameNames(other columnSchema) bool {
@@ -178,7 +180,7 @@ func (t *tableSchema) lackingValue(now *tableSchema) string {
 
 // alteration describes a change of the table's definition, or returns "". t must have all columns of now.
 func (t *tableSchema) alteration(now *tableSchema) string {
-	if t.Membership != now.Membership || t.relation(now.Relations[0].OID) == nil {
+	if t.Membership != now.Membership || t.relationsByOID()[now.Relations[0].OID] == nil {
 		return "it was replaced, or its entry in the publication was"
 	}
 	for _, c := range now.Columns {
@@ -197,19 +199,20 @@ func (t *tableSchema) alteration(now *tableSchema) string {
 
 // relationChange describes a change of the table's partitions or files, or returns "".
 func (t *tableSchema) relationChange(ctx context.Context, conn *client.Connection, now *describedTable) (string, error) {
+	stored, current := t.relationsByOID(), now.schema.relationsByOID()
 	for _, old := range t.Relations {
-		if r := now.schema.relation(old.OID); r == nil || r.Attached != old.Attached {
+		if r := current[old.OID]; r == nil || r.Attached != old.Attached {
 			return fmt.Sprintf("partition %s was dropped or detached", old.Name), nil
 		}
 	}
 	for _, r := range now.schema.Relations {
-		old := t.relation(r.OID)
+		old := stored[r.OID]
 		// A relation may have been unlogged for a while, unless the publication names it. The first file has
 		// the number of its relation.
 		if file := cmp.Or(old, &relationSchema{File: r.OID}).File; r.File != 0 && r.File != file && (r.OID != now.OID || now.implicit) {
 			return r.Name + " was truncated or rewritten", nil
 		}
-		if old != nil || !slices.Contains(now.attached, r.OID) {
+		if old != nil || !now.attached[r.OID] {
 			continue
 		}
 		var used bool // The free space map remains when VACUUM has removed all pages.
