@@ -52,7 +52,7 @@ func TestTotalAmongManyJSONLines(t *testing.T) {
 			warningsOf(t, source(oneByOne, content)),
 		} {
 			if strings.Count(log, "stays zero") != want || want > 0 && !strings.Contains(log, "total") {
-				t.Errorf("after the sales %q: logged %s", content[len(sales):], log)
+				t.Errorf("%q between the sales: logged %s", strings.ReplaceAll(content, sales, ""), log)
 			}
 		}
 	}

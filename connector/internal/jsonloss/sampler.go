@@ -24,6 +24,8 @@ type Sampler struct {
 	warned  map[string]bool
 	// checked counts the samples since Start, and skip the documents before the next sample.
 	checked, skip int
+	// opening is the start of a document whose first member fills a field, such as {"shop". It may be nil.
+	opening []byte
 	// match is the quoted name of a member that filled a field in the last zero value that was examined.
 	match []byte
 	// foundUnmatched is true once ObserveZeros has found a document that fills no field. It then stops, because a scan
@@ -37,7 +39,7 @@ func (s *Sampler) Start(t reflect.Type, warn func(message string)) {
 		s.typ = t
 		s.checker = jsonfields.NewChecker(t)
 		s.warned = map[string]bool{}
-		s.match, s.foundUnmatched = nil, false
+		s.opening, s.match, s.foundUnmatched = nil, nil, false
 	}
 	s.warn, s.checked, s.skip = warn, 0, 0
 }
@@ -68,6 +70,11 @@ func (s *Sampler) ObserveZeros(slice any, documents [][]byte) {
 	values := reflect.ValueOf(slice).Elem()
 	first := values.Len() - len(documents)
 	for i := 0; i < len(documents) && !s.foundUnmatched; i++ {
+		if s.opening == nil {
+			s.learnOpening(documents[i])
+		} else if bytes.HasPrefix(documents[i], s.opening) {
+			continue // Most documents begin alike, and reflection would add a tenth to the cost of a short document.
+		}
 		v := values.Index(first + i)
 		for v.Kind() == reflect.Pointer && !v.IsNil() {
 			v = v.Elem()
@@ -75,6 +82,12 @@ func (s *Sampler) ObserveZeros(slice any, documents [][]byte) {
 		if v.IsZero() {
 			s.observeZero(documents[i])
 		}
+	}
+}
+
+func (s *Sampler) learnOpening(document []byte) {
+	if name, ok := s.checker.FirstMatch(document); ok {
+		s.opening = []byte(`{"` + string(name) + `"`)
 	}
 }
 
