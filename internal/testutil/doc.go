@@ -20,5 +20,6 @@
 //   - testhost: a cluster host without Java.
 //   - testjob: the job of the browser tests.
 //   - testparallel: more parallel tests in packages whose tests mostly wait.
+//   - untouched: slices of many gigabytes that take no memory.
 //   - windowtest: window operators whose results list their records, random windows, and their model.
 package testutil

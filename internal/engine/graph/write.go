@@ -97,12 +97,14 @@ func (p *Plan) WriteText(w io.Writer) error {
 	for _, s := range p.Stages {
 		operators += len(s.Nodes)
 	}
-	printable.Fprintf(&b, "job %s: %s in %s\n", p.Job, humanize.Count(operators, "operator"), humanize.Count(len(p.Stages), "stage"))
+	printable.Fprintf(&b, "job %s: %s in %s\n",
+		p.Job, humanize.Count(operators, "operator"), humanize.Count(len(p.Stages), "stage"))
 	if calls := p.ByCall(); spanStages(calls) {
 		writeCalls(&b, calls)
 	}
 	for _, s := range p.Stages {
-		printable.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
+		printable.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n",
+			s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
 		for _, e := range s.Inputs {
 			printable.Fprintf(&b, "   %s← %s (%s)\n", prefix(e.Edge.Tag), e.Producer.ID, e.describe())
 		}

@@ -108,11 +108,13 @@ func writeTimeline(w io.Writer, t *recovery.Timeline) {
 	if len(t.ExactlyOnceSinks) > 0 {
 		sinks = strings.Join(t.ExactlyOnceSinks, ", ")
 	}
-	printable.Fprintf(w, "Job %s in %s, lineage %s\nExactly-once sinks: %s\n", t.Job, t.Directory, orDash(t.Lineage), sinks)
+	printable.Fprintf(w, "Job %s in %s, lineage %s\nExactly-once sinks: %s\n",
+		t.Job, t.Directory, orDash(t.Lineage), sinks)
 	fmt.Fprintf(w, "A restart %s\n", nextStart(t.Next)) // A refusal can have several lines.
 
 	if t.LedgerCorruption != "" {
-		printable.Fprintf(w, "Older attempts are not listed: %s. Recovery reads the ledger's summary instead; restore the record from a backup.\n", t.LedgerCorruption)
+		printable.Fprintf(w, "Older attempts are not listed: %s. "+
+			"Recovery reads the ledger's summary instead; restore the record from a backup.\n", t.LedgerCorruption)
 	}
 
 	fmt.Fprintln(w, "\nAttempts")
@@ -141,7 +143,8 @@ func writeTimeline(w io.Writer, t *recovery.Timeline) {
 	}
 	snapshots.write(w)
 	for _, u := range t.Unfinished {
-		printable.Fprintf(w, "  %s: incomplete, it has no _metadata (yet): %s, %s\n", u.Path, humanize.Count(u.Files, "file"), humanize.BinarySize(u.Bytes))
+		printable.Fprintf(w, "  %s: incomplete, it has no _metadata (yet): %s, %s\n",
+			u.Path, humanize.Count(u.Files, "file"), humanize.BinarySize(u.Bytes))
 	}
 	writeLosses(w, t.Losses)
 }
@@ -152,9 +155,11 @@ func writeLosses(w io.Writer, losses []recovery.AcceptedLoss) {
 	}
 	fmt.Fprintln(w, "\nAccepted losses")
 	for _, l := range losses {
-		printable.Fprintf(w, "  %s, attempt %d, by pid %d on %s, for %s:\n      %s\n", stamp(l.Time), l.Attempt, l.PID, l.Host, l.Snapshot, l.Note)
+		printable.Fprintf(w, "  %s, attempt %d, by pid %d on %s, for %s:\n      %s\n",
+			stamp(l.Time), l.Attempt, l.PID, l.Host, l.Snapshot, l.Note)
 		for _, one := range l.Losses {
-			printable.Fprintf(w, "      %s: sink %s, subtask %d, checkpoint %d: %s\n", one.Outcome, one.Operator, one.Subtask, one.Checkpoint, one.Reason)
+			printable.Fprintf(w, "      %s: sink %s, subtask %d, checkpoint %d: %s\n",
+				one.Outcome, one.Operator, one.Subtask, one.Checkpoint, one.Reason)
 		}
 	}
 }

@@ -108,7 +108,8 @@ func writeInfo(w io.Writer, info *savepoint.Info) {
 		bytes += f.Bytes
 	}
 	kind := snapshot.Kind(info.Kind).Noun()
-	printable.Fprintf(w, "%s %d of job %s, lineage %s, attempt %d\n", strings.ToUpper(kind[:1])+kind[1:], info.ID, info.Job, info.Lineage, info.Attempt)
+	printable.Fprintf(w, "%s %d of job %s, lineage %s, attempt %d\n",
+		strings.ToUpper(kind[:1])+kind[1:], info.ID, info.Job, info.Lineage, info.Attempt)
 	fmt.Fprintf(w, "Completed %s, %v after it was triggered. Written by Weir %s, format %d. %s, %s\n",
 		stamp(info.Completed), info.Completed.Sub(info.Triggered), info.Weir, info.FormatVersion, humanize.Count(len(info.Files), "data file"), humanize.BinarySize(bytes))
 

@@ -41,9 +41,11 @@ func (p *Program) openSnapshotOrNewest(ctx context.Context, path string) (*savep
 		return nil, fmt.Errorf("job %s has no snapshot that a restart would restore. A restart %s\nTo inspect another snapshot, pass its directory; to list the snapshots, run: weir checkpoints %s",
 			t.Job, nextStart(t.Next), t.Directory)
 	case t.Next.From == nil:
-		printable.Fprintf(p.Stderr, "Using %s, the last snapshot of job %s, which has finished.\n", redact.URL(s.Path()), t.Job)
+		printable.Fprintf(p.Stderr, "Using %s, the last snapshot of job %s, which has finished.\n",
+			redact.URL(s.Path()), t.Job)
 	default:
-		printable.Fprintf(p.Stderr, "Using %s, the snapshot that a restart of job %s would restore.\n", redact.URL(s.Path()), t.Job)
+		printable.Fprintf(p.Stderr, "Using %s, the snapshot that a restart of job %s would restore.\n",
+			redact.URL(s.Path()), t.Job)
 	}
 	return s, nil
 }

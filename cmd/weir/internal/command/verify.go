@@ -83,7 +83,8 @@ func (p *Program) writeReport(r *savepoint.Report) {
 	if n := len(r.Damage); n > 0 {
 		state = "corrupt, in " + humanize.Count(n, "place")
 	}
-	printable.Fprintf(p.Stdout, "%s: %s. %s, %s, %d entries\n", r.Path, state, humanize.Count(r.Files, "data file"), humanize.BinarySize(r.Bytes), r.Entries)
+	printable.Fprintf(p.Stdout, "%s: %s. %s, %s, %d entries\n",
+		r.Path, state, humanize.Count(r.Files, "data file"), humanize.BinarySize(r.Bytes), r.Entries)
 	for i, d := range r.Damage {
 		if i == maxProblemsShown {
 			fmt.Fprintf(p.Stdout, "  and %d more, which --output json lists\n", len(r.Damage)-i)
@@ -238,7 +239,8 @@ func (c *comparison) report(p *Program, output string) error {
 			if of.State != "" {
 				name += "/" + of.State
 			}
-			printable.Fprintf(p.Stdout, "%s, %s: %d added, %d removed, %d changed\n", name, of.What, of.Added, of.Removed, of.Changed)
+			printable.Fprintf(p.Stdout, "%s, %s: %d added, %d removed, %d changed\n",
+				name, of.What, of.Added, of.Removed, of.Changed)
 		}
 	}
 	if len(c.counts) > 0 {
