@@ -61,6 +61,34 @@ func TestHangingKeyStaysBelowTheLimit(t *testing.T) {
 	})
 }
 
+// A run has time for about a quarter of the retries that are due.
+func TestHangingKeysKeepTheirTurnsThroughStops(t *testing.T) {
+	const keys = 100
+	dir := t.TempDir()
+	virtual(t, "five runs", func(t *testing.T) {
+		var calls [keys]atomic.Int64
+		hang := func(ctx context.Context, key int64) (int64, error) {
+			calls[key].Add(1)
+			return hangs(ctx, key)
+		}
+		for range 5 {
+			job := startRun(t, dir, func(j *stream.Job) {
+				first := stream.Filter(paced(j, 1000), func(v int64) bool { return v < keys })
+				retried := stream.KeyedAsyncMap(stream.KeyBy(first, itself), "lookup", hang, forAnHour, oneSecond,
+					stream.AsyncRetry{Delay: time.Second, MaxDelay: time.Second})
+				stream.To(retried, "out", connector.Discard[int64]())
+			}, runner.WithParallelism(1))
+			elapse(t, 4500*ms)
+			expect.NoError(t, job.Stop(t.Context()))
+		}
+		for key := range calls {
+			if n := calls[key].Load(); n < 2 || n > 3 {
+				t.Errorf("key %d has had %d calls, want its first and one or two retries", key, n)
+			}
+		}
+	})
+}
+
 func TestScheduledRunCallsForEachRecordAfterAFinalTimeout(t *testing.T) {
 	t.Parallel()
 	in, dead := t.TempDir(), collect.New[failure]()

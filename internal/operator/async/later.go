@@ -174,6 +174,22 @@ func (l *laterCalls) serveQueue() error {
 	return nil
 }
 
+// storeQueue gives the queued keys the timers with which they became due. A restore has no queue, but it then finds
+// those keys due and in order. If the operator continues instead, the timers fire again, and the keys keep their places.
+// No key may be current.
+func (l *laterCalls) storeQueue() error {
+	for _, k := range l.slots.queue {
+		err := l.backlog.with(k.Key, func() error {
+			l.backlog.setTimer(k.due)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // beginTurn gives a slot to the current key. The turn lasts until the key has had a call, or has no record left.
 func (l *laterCalls) beginTurn(k dueKey, slot slotKind, last lastFailure) error {
 	l.backlog.setTimer(max(l.now(), k.due) + recheckMillis)

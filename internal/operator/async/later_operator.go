@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -231,6 +232,13 @@ func (o *laterOp) publish() (err error) {
 }
 
 func (o *laterOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	// Each periodic checkpoint would otherwise store all queued keys again. After a failure, such a key therefore waits
+	// for the timer of queuedRecheckMillis.
+	if b.Kind != snapshot.Checkpoint {
+		if err := o.later.storeQueue(); err != nil {
+			return stage.Part{}, o.Fail(err)
+		}
+	}
 	part, err := o.snapshot()
 	if err != nil {
 		return part, err
