@@ -50,6 +50,9 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 	var best header
 	for titles, from := 0, s.at; ; {
 		if titles > maxTitleLines || titles > 0 && s.at-from >= maxTitleBytes {
+			if best.matched > 0 { // That line is more likely the header, with a misspelled name.
+				break
+			}
 			return best, fmt.Errorf("%w; if the header is further down, remove the lines above it, "+
 				"because a title may have at most %d lines and %d KiB", best.err, maxTitleLines, maxTitleBytes>>10)
 		}

@@ -295,4 +295,8 @@ func TestCSVTitleAboveItsLimit(t *testing.T) {
 	if err := fails(t, source(CSV[sale](), remark)); strings.Contains(err.Error(), "30 lines") {
 		t.Errorf("the error of a short file names the limit: %v", err)
 	}
+	misspelled := "shop,cent\n" + strings.Repeat("north,5\n", 2*maxTitleLines)
+	if err := fails(t, source(CSV[sale](), misspelled)); strings.Contains(err.Error(), "30 lines") {
+		t.Errorf("the error of a misspelled name names the limit: %v", err)
+	}
 }

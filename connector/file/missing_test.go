@@ -45,6 +45,7 @@ func TestTotalAmongManyJSONLines(t *testing.T) {
 	zeros := `{"id":1,"cents":0}` + "\n" + `{"cents":0}` + "\n" + `{"Shop":""}` + "\n{}\nnull\n"
 	for content, want := range map[string]int{
 		sales + total: 1, sales + total + sales + total: 1, sales + zeros + total + zeros: 1, sales + zeros: 0,
+		sales + `{"cents":0}` + "\n" + `{"total":{"cents":1000}}` + "\n": 1,
 	} {
 		for _, log := range []string{
 			warningsOf(t, source(JSONLines[sale](), content)),

@@ -26,8 +26,6 @@ type Sampler struct {
 	checked, skip int
 	// opening is the start of a document whose first member fills a field, such as {"shop". It may be nil.
 	opening []byte
-	// match is the quoted name of a member that filled a field in the last zero value that was examined.
-	match []byte
 	// foundUnmatched is true once ObserveZeros has found a document that fills no field. It then stops, because a scan
 	// of each such document would slow down an input that has many.
 	foundUnmatched bool
@@ -39,7 +37,7 @@ func (s *Sampler) Start(t reflect.Type, warn func(message string)) {
 		s.typ = t
 		s.checker = jsonfields.NewChecker(t)
 		s.warned = map[string]bool{}
-		s.opening, s.match, s.foundUnmatched = nil, nil, false
+		s.opening, s.foundUnmatched = nil, false
 	}
 	s.warn, s.checked, s.skip = warn, 0, 0
 }
@@ -92,14 +90,7 @@ func (s *Sampler) learnOpening(document []byte) {
 }
 
 func (s *Sampler) observeZero(document []byte) {
-	// An input can consist of zero values, such as {"failed":false}. A search costs much less than a scan of each.
-	if s.match != nil && bytes.Contains(document, s.match) {
-		return
-	}
-	if name, ok := s.checker.FirstMatch(document); ok {
-		s.match = append(s.match[:0], '"')
-		s.match = append(s.match, name...)
-		s.match = append(s.match, '"')
+	if _, fillsAField := s.checker.FirstMatch(document); fillsAField {
 		return
 	}
 	s.foundUnmatched = s.check(document)
