@@ -170,6 +170,15 @@ func (j *fanOutJob) add() string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 }
 
+// moveLeadersTo makes a broker the leader of all partitions that the job reads and writes.
+func (j *fanOutJob) moveLeadersTo(node int32) {
+	for _, topic := range append([]string{j.in}, j.outputs...) {
+		for part := range int32(2) {
+			j.mustWrite(j.fake.MoveTopicPartition(topic, part, node))
+		}
+	}
+}
+
 // remove takes one of the first brokers out of the cluster, and makes its address silent.
 func (j *fanOutJob) remove(node int32) {
 	j.mustWrite(j.fake.RemoveNode(node))
@@ -221,6 +230,8 @@ func TestJobOutlivesAllItsBootstrapServers(t *testing.T) {
 	j := startFanOutJob(c, c.servers...)
 	for node := range int32(2) {
 		j.add()
+		// No client can outlive all brokers that it has heard of, and it hears of a new one only when it needs it.
+		j.moveLeadersTo(node + 2)
 		j.round()
 		j.remove(node)
 		j.round()
