@@ -4,7 +4,8 @@ package emitted
 
 import "github.com/weirstream/weir/connector"
 
-// Context is a context for splitreader.New and splitreader.NewWith.
+// Context is a context for splitreader.New and splitreader.NewWith. It takes the place of an option, which would be a
+// public name that only Weir's own sources need.
 type Context struct {
 	connector.ReaderContext
 	// Moved is called within Poll, after each call of a split's method At, with the position of that call.
