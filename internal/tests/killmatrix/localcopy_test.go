@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
@@ -32,6 +33,22 @@ func (c *campaign) copiedFiles() []string {
 		c.Fatal(err)
 	}
 	return paths
+}
+
+// ageCopyFolders makes the folders of the copy an hour old. A kill can leave a folder under its staging name, which
+// later processes keep for a minute, because its own process might be about to lock it.
+func (c *campaign) ageCopyFolders() {
+	c.Helper()
+	folders, err := os.ReadDir(c.copyDir())
+	if err != nil {
+		c.Fatal(err)
+	}
+	past := time.Now().Add(-time.Hour)
+	for _, folder := range folders {
+		if err := os.Chtimes(filepath.Join(c.copyDir(), folder.Name()), past, past); err != nil {
+			c.Fatal(err)
+		}
+	}
 }
 
 // killAfterCheckpoints kills a process after three more checkpoints. No attempt may fail until then.
@@ -182,6 +199,7 @@ func TestLocalCopyWithKillsDuringRestores(t *testing.T) {
 		for range *kills {
 			c.killAtRandom()
 		}
+		c.ageCopyFolders()
 		c.killAfterCheckpoints(c.start(""))
 		if folders, err := os.ReadDir(c.copyDir()); len(folders) != 1 {
 			t.Errorf("the copy has the folders %v, want only that of the last process; error: %v", folders, err)
