@@ -36,9 +36,12 @@ type nameNodeConn struct {
 	traffic *traffic
 }
 
-// Write counts the headers of requests, each of which names the protocol.
+// Write counts the headers of requests, each of which names the protocol and a method. The client renews its leases
+// every second, so with those requests the count would depend on the speed of the machine.
 func (c nameNodeConn) Write(p []byte) (int, error) {
-	c.traffic.nameNodeRequests.Add(int64(bytes.Count(p, []byte("hdfs.protocol.ClientProtocol"))))
+	requests := bytes.Count(p, []byte("hdfs.protocol.ClientProtocol"))
+	renewals := bytes.Count(p, []byte("renewLease"))
+	c.traffic.nameNodeRequests.Add(int64(requests - renewals))
 	return c.Conn.Write(p)
 }
 
