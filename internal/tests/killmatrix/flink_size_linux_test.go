@@ -54,35 +54,66 @@ func TestFlinkCheckpointSize(t *testing.T) {
 	}
 }
 
-// steadyCheckpointSize waits until the bulk job in dir has stored its keys, and returns the median
-// size of the data files that a checkpoint does not share with the checkpoint before.
+// steadyCheckpointSize waits until the bulk job in dir has stored its keys and has compacted them. It returns the
+// median of the bytes that the following checkpoints write.
 func steadyCheckpointSize(t *testing.T, dir string, stateSize int64) int64 {
 	t.Helper()
-	const skipped, measured = 5, 11
-	var sizes []int64
-	last, known := new(snapshot.Metadata), map[string]bool{}
-	for len(sizes) < skipped+measured {
-		var m *snapshot.Metadata
-		var at string
-		if !eventually(func() bool { m, at = newestCheckpoint(t, filepath.Join(dir, "checkpoints")); return m.ID > last.ID }) {
-			t.Fatalf("no checkpoint follows checkpoint %d", last.ID)
-		}
-		var written, whole int64
-		for _, f := range m.Files {
-			name := filepath.Join(at, f.Name)
-			if !known[name] {
-				written += f.Size
-			}
-			known[name] = true
-			whole += f.Size
-		}
-		last = m
-		if !exists(filepath.Join(dir, "filled")) {
-			continue
-		}
-		if sizes = append(sizes, written); len(sizes) > skipped && whole < stateSize {
-			t.Fatalf("checkpoint %d has %d bytes, want at least %d", m.ID, whole, stateSize)
-		}
+	const measured, maxUnsteady = 11, 200
+	w := &checkpointWatcher{dir: filepath.Join(dir, "checkpoints"), known: map[string]bool{}}
+	for !exists(filepath.Join(dir, "filled")) {
+		w.next(t)
 	}
-	return slices.Sorted(slices.Values(sizes[skipped:]))[measured/2]
+
+	// The compactions of the load last longer on a busy machine, and checkpoints upload their output. A checkpoint
+	// that is larger than quiet contains more than the hot keys.
+	const quiet = 10 * hotKeys * bulkValue
+	var unsteady []int64
+	for len(unsteady) < measured || median(unsteady[len(unsteady)-measured:]) > quiet {
+		if len(unsteady) == maxUnsteady {
+			t.Fatalf("the checkpoints after the load do not become small; they write these bytes: %v", unsteady)
+		}
+		written, _ := w.next(t)
+		unsteady = append(unsteady, written)
+	}
+
+	var steady []int64
+	for range measured {
+		written, whole := w.next(t)
+		if whole < stateSize {
+			t.Fatalf("checkpoint %d has %d bytes, want at least %d", w.last, whole, stateSize)
+		}
+		steady = append(steady, written)
+	}
+	t.Logf("after the load, the checkpoints write %v and then %v bytes", unsteady, steady)
+	return median(steady)
+}
+
+func median(sizes []int64) int64 { return slices.Sorted(slices.Values(sizes))[len(sizes)/2] }
+
+// checkpointWatcher follows the checkpoints of a running job.
+type checkpointWatcher struct {
+	dir string
+	// last is the id of the newest checkpoint seen, and known has the data files of all checkpoints seen.
+	last  int64
+	known map[string]bool
+}
+
+// next waits for a checkpoint. It returns the bytes of its data files that no earlier one had, and of all its files.
+func (w *checkpointWatcher) next(t *testing.T) (written, whole int64) {
+	t.Helper()
+	var m *snapshot.Metadata
+	var at string
+	if !eventually(func() bool { m, at = newestCheckpoint(t, w.dir); return m.ID > w.last }) {
+		t.Fatalf("no checkpoint follows checkpoint %d", w.last)
+	}
+	w.last = m.ID
+	for _, f := range m.Files {
+		name := filepath.Join(at, f.Name)
+		if !w.known[name] {
+			written += f.Size
+		}
+		w.known[name] = true
+		whole += f.Size
+	}
+	return written, whole
 }
