@@ -116,8 +116,11 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 // A lower pq.PageBufferSize would also save that memory, but small pages compress badly: a file with 100 columns of
 // text grows by a third.
 func releaseBuffers(columns []*pq.ColumnWriter) error {
+	// The library computes a pointer into the first value even of an empty slice. Without memory for that value, the
+	// pointer checks of go build -race would crash the job.
+	noValues := make([]pq.Value, 0, 1)
 	for _, c := range columns {
-		if _, err := c.WriteRowValues(nil); err != nil {
+		if _, err := c.WriteRowValues(noValues); err != nil {
 			return err
 		}
 		if err := c.Close(); err != nil {
