@@ -299,8 +299,10 @@ func OnFailingStorage(t *testing.T, p StorageSetup, away, back func()) {
 	i.wait(embedded.CheckpointCompleted)
 	away()
 	failed := i.wait(embedded.CheckpointFailed)
-	// An incremental checkpoint may fail at a shared file, before it writes to its own directory.
-	if text := fmt.Sprint(failed.Err); !strings.Contains(text, "/chk-") && !strings.Contains(text, "/shared/") {
+	// The outage can begin at any step of a checkpoint: at a shared file, in its own directory, or at the ledger.
+	text := fmt.Sprint(failed.Err)
+	names := func(folder string) bool { return strings.Contains(text, folder) }
+	if !names("/shared/") && !names("/chk-") && !names("/ledger/") {
 		t.Errorf("the failure does not name a file of the checkpoint: %v", failed.Err)
 	}
 	t.Log(failed.Err)
