@@ -38,6 +38,9 @@ CONF
   {
     echo '<configuration>'
     property dfs.replication 1
+    # For minutes, the NameNode counts a whole block against the free space for each write that a stopped DataNode has
+    # missed. The test of an outage makes hundreds, which would fill the disk with the default of 128 MiB.
+    property dfs.blocksize 8m
     property dfs.namenode.name.dir "file://$1/name"
     property dfs.datanode.data.dir "file://$1/blocks"
     property dfs.namenode.rpc-address "127.0.0.1:$2"
