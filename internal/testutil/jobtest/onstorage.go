@@ -144,7 +144,7 @@ type jobRun struct {
 func (l *storageJob) start(o embedded.Options) *jobRun {
 	l.Helper()
 	i := &jobRun{storageJob: l, done: make(chan error, 1), events: make(chan embedded.Event, 10000)}
-	i.ctx, i.cancel = context.WithTimeout(l.Context(), 2*time.Minute)
+	i.ctx, i.cancel = context.WithTimeout(l.Context(), 5*time.Minute)
 	o.Checkpoint.Dir, o.Schemes = l.where, []storage.Scheme{l.Scheme}
 	if o.Checkpoint.Interval == 0 {
 		o.Checkpoint.Interval = 20 * time.Millisecond
@@ -294,7 +294,10 @@ func (l *storageJob) wantRetained() {
 // then succeed again.
 func OnFailingStorage(t *testing.T, p StorageSetup, away, back func()) {
 	l := newStorageJob(t, p)
-	i := l.start(embedded.Options{Checkpoint: checkpoint.Options{TolerableFailures: checkpoint.Unlimited, Timeout: time.Minute}})
+	// The storage must report its error before the checkpoint times out. HDFS waits for up to a minute if a DataNode
+	// has stopped before it could report the last block of a file.
+	tolerant := checkpoint.Options{TolerableFailures: checkpoint.Unlimited, Timeout: 90 * time.Second}
+	i := l.start(embedded.Options{Checkpoint: tolerant})
 	i.reach(l.gates[0])
 	i.wait(embedded.CheckpointCompleted)
 	away()
