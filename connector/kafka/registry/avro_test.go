@@ -98,6 +98,18 @@ func TestAvroWritesNumericFieldTypes(t *testing.T) {
 	}
 }
 
+func TestAvroWritesAnEpochTypeWithALogicalTypeInItsTag(t *testing.T) {
+	type tagged struct {
+		At codec.UnixMillis `avro:",timestamp-millis"`
+	}
+	r := newServer(t).client()
+	b, err := newAvro[tagged](t, r, Subject("tagged-value")).Append(nil, tagged{2000})
+	expect.NoError(t, err)
+	if got, err := newAvro[struct{ At time.Time }](t, r).Decode(b); err != nil || got.At.UnixMilli() != 2000 {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 // phase is an integer that is written by name.
 type phase int
 

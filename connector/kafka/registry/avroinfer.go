@@ -32,23 +32,23 @@ func inferRecord(t reflect.Type, infer func() (*avro.Schema, error)) (*avro.Sche
 	return schema, nil
 }
 
-// inferSchema returns the schema of a struct. The library refuses the numeric field types
-// of package codec unless they have a logical type in their tag, because they read text
-// but do not write it.
+// inferSchema returns the schema of a struct. The numeric field types of package codec read text but do not write it.
+// Depending on its version, the library refuses such a type or infers a string, so they are given their Avro types.
 func inferSchema(infer inferFunc, namespace, name string) (*avro.Schema, error) {
-	if schema, err := infer(avro.WithNamespace(namespace), avro.WithName(name)); err == nil {
-		return schema, nil
-	}
 	schema, err := infer(avro.WithNamespace(namespace), avro.WithName(name),
 		avro.CustomType{GoType: reflect.TypeFor[codec.UnixSeconds](), AvroType: "double"},
 		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMillis](), AvroType: "long", LogicalType: "timestamp-millis"},
 		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMicros](), AvroType: "long", LogicalType: "timestamp-micros"},
 		avro.CustomType{GoType: reflect.TypeFor[codec.LenientInt](), AvroType: "long"},
 		avro.CustomType{GoType: reflect.TypeFor[codec.LenientFloat](), AvroType: "double"})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		return avro.Parse(schema.String()) // The custom types would match every long and double.
 	}
-	return avro.Parse(schema.String()) // The custom types would match every long and double.
+	// The library refuses a custom type for a field that has a logical type in its tag. Such a field needs none.
+	if tagged, taggedErr := infer(avro.WithNamespace(namespace), avro.WithName(name)); taggedErr == nil {
+		return tagged, nil
+	}
+	return nil, err
 }
 
 // recordName converts the name of a type to a valid Avro name.

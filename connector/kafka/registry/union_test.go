@@ -41,7 +41,7 @@ func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 		millis     = `{"type":"long","logicalType":"timestamp-millis"}`
 		nested     = `{"type":"record","name":"Envelope","namespace":"bank","fields":[
 			{"name":"Last","type":["null",` + depositedSchema + "," + withdrawnSchema + `]},
-			{"name":"All","type":["null",{"type":"array","items":["Deposited","Withdrawn","string",` + millis + `]}]},
+			{"name":"All","type":["null",{"type":"array","items":["Deposited","Withdrawn",` + millis + `,"string"]}]},
 			{"name":"ByName","type":{"type":"map","values":["bank.Deposited","Withdrawn"]}},
 			{"name":"Next","type":["null","Envelope"]},
 			{"name":"At","type":` + millis + `},{"name":"Stamp","type":` + millis + `},
@@ -77,7 +77,7 @@ func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 				All: []any{w, "s", stamp.Time}, ByName: map[string]Withdrawn{"a": w}, At: 1, Stamp: stamp, Note: "n",
 				Next: &envelope{Last: &w, Stamp: stamp},
 			},
-			want: "\x00" + "\x02\x06\x02" + withdrawal + "\x04\x02s\x04\x30" + stamp.Format(time.RFC3339Nano) + "\x00" +
+			want: "\x00" + "\x02\x06\x02" + withdrawal + "\x06\x02s" + "\x04\x02" + "\x00" +
 				"\x02\x02a\x02" + withdrawal + "\x00" + "\x02\x04" + withdrawal + "\x00\x00\x00\x00\x02\x02-" + "\xd0\x0f\x02\x02n",
 		},
 		{
