@@ -96,11 +96,14 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	}
 	options := customTypes(shape.tagged == "")
 	var library avroLibrary
+	infer, name := g.SchemaOf, recordName(t.Name())
 	if t.Kind() != reflect.Struct || isTextual(t) || t == timeType {
 		library.box = g.Box
-		library.schema, err = inferSchema(g.SchemaOfBox, boxName, options)
-	} else {
-		library.schema, err = inferSchema(g.SchemaOf, recordName(t.Name()), options)
+		infer, name = g.SchemaOfBox, boxName
+	}
+	library.schema, err = inferSchema(infer, name, options)
+	if err == nil {
+		err = refuseOneWayText(infer, name, options, shape.oneWayText)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
@@ -116,14 +119,14 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	return c, nil
 }
 
-// inferSchema returns the schema of a struct. The library refuses the numeric field types
-// of this package unless they have a logical type in their tag, because they read text
-// but do not write it. They are stored as plain numbers.
-func inferSchema(infer func(...avro.SchemaOpt) (*avro.Schema, error), name string, options []avro.SchemaOpt) (*avro.Schema, error) {
-	inference := append(slices.Clip(options), avro.WithName(name))
-	if schema, err := infer(inference...); err == nil {
-		return schema, nil
-	}
+// inferFunc is avro.SchemaFor of a type.
+type inferFunc func(...avro.SchemaOpt) (*avro.Schema, error)
+
+// inferSchema returns the schema of a struct. The numeric field types of this package read text but do not write it.
+// Depending on its version, the library refuses such a type or infers a string, so they are declared as plain numbers.
+func inferSchema(infer inferFunc, name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+	plain := append(slices.Clip(options), avro.WithName(name))
+	inference := slices.Clone(plain)
 	for t := range fieldTypes {
 		switch t.Kind() {
 		case reflect.Int64:
@@ -133,10 +136,14 @@ func inferSchema(infer func(...avro.SchemaOpt) (*avro.Schema, error), name strin
 		}
 	}
 	schema, err := infer(inference...)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		return avro.Parse(schema.String(), options...) // The added types would match every long and double.
 	}
-	return avro.Parse(schema.String(), options...) // The added types would match every long and double.
+	// The library refuses a custom type for a field that has a logical type in its tag. Such a field needs none.
+	if tagged, taggedErr := infer(plain...); taggedErr == nil {
+		return tagged, nil
+	}
+	return nil, err
 }
 
 // checkSchema returns an error if text is not a valid Avro schema.
