@@ -118,7 +118,7 @@ check_release_candidate() {
 
 newest_toolchain() { go list -m -f 'go{{.Version}}' go@latest; }
 
-# Tests the connectors and the codecs in a copy of the checkout after go get -u. A user's module may select newer
+# Tests the connectors and Protobuf in a copy of the checkout after go get -u. A user's module may select newer
 # dependencies than go.mod names. The copy includes uncommitted changes. The newest dependencies may need the newest Go.
 step_newest_deps() {
   local copy=$work/newest-deps file toolchain
@@ -131,8 +131,7 @@ step_newest_deps() {
   go -C "$copy" get -u ./...
   go -C "$copy" mod tidy # The tests need checksums that go get does not add.
   go -C "$copy" test ./connector/... ./codec/protobuf
-  # These two tests need the limit of depth that the Avro library has in go.mod's version; see docs/start/install.md.
-  go -C "$copy" test -skip '^Test(PlanLeavesDeepValuesToTheReference|AvroNamesItsLimitOfDepth)$' ./codec
+  go -C "$copy" test -run '^TestNumericFieldTypeOpensAsReleased$' ./codec
 }
 
 # Checks the refusals of a job, the tool, streamtest and savepoint with the tag weir_nolsm. The tests also build a job

@@ -96,14 +96,11 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	}
 	options := customTypes(shape.tagged == "")
 	var library avroLibrary
-	infer, name := g.SchemaOf, recordName(t.Name())
 	if t.Kind() != reflect.Struct || isTextual(t) || t == timeType {
 		library.box = g.Box
-		infer, name = g.SchemaOfBox, boxName
-	}
-	library.schema, err = inferSchema(infer, name, options)
-	if err == nil {
-		err = refuseOneWayText(infer, name, options, shape.oneWayText)
+		library.schema, err = inferSchema(g.SchemaOfBox, boxName, options)
+	} else {
+		library.schema, err = inferSchema(g.SchemaOf, recordName(t.Name()), options)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
@@ -119,14 +116,16 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	return c, nil
 }
 
-// inferFunc is avro.SchemaFor of a type.
-type inferFunc func(...avro.SchemaOpt) (*avro.Schema, error)
-
-// inferSchema returns the schema of a struct. The numeric field types of this package read text but do not write it.
-// Depending on its version, the library refuses such a type or infers a string, so they are declared as plain numbers.
-func inferSchema(infer inferFunc, name string, options []avro.SchemaOpt) (*avro.Schema, error) {
-	plain := append(slices.Clip(options), avro.WithName(name))
-	inference := slices.Clone(plain)
+// inferSchema returns the schema of a struct. The library refuses the numeric field types
+// of this package unless they have a logical type in their tag, because they read text
+// but do not write it. They are stored as plain numbers.
+func inferSchema(infer func(...avro.SchemaOpt) (*avro.Schema, error), name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+	inference := append(slices.Clip(options), avro.WithName(name))
+	// Version 1.12 of the library infers a string for those types, and the plan still writes numbers. Programs that are
+	// built with it have stored that schema, so the library's result must come first.
+	if schema, err := infer(inference...); err == nil {
+		return schema, nil
+	}
 	for t := range fieldTypes {
 		switch t.Kind() {
 		case reflect.Int64:
@@ -136,14 +135,10 @@ func inferSchema(infer inferFunc, name string, options []avro.SchemaOpt) (*avro.
 		}
 	}
 	schema, err := infer(inference...)
-	if err == nil {
-		return avro.Parse(schema.String(), options...) // The added types would match every long and double.
+	if err != nil {
+		return nil, err
 	}
-	// The library refuses a custom type for a field that has a logical type in its tag. Such a field needs none.
-	if tagged, taggedErr := infer(plain...); taggedErr == nil {
-		return tagged, nil
-	}
-	return nil, err
+	return avro.Parse(schema.String(), options...) // The added types would match every long and double.
 }
 
 // checkSchema returns an error if text is not a valid Avro schema.

@@ -20,8 +20,6 @@ type shape struct {
 	// avroOnlyTag describes a field whose avro tag has an alias or a default, or is "". JSON would
 	// ignore such a tag.
 	avroOnlyTag string
-	// oneWayText has the types for which hasOneWayText is true.
-	oneWayText []reflect.Type
 
 	seen  map[reflect.Type]bool
 	names map[string]reflect.Type
@@ -58,9 +56,6 @@ func (s *shape) walk(t reflect.Type, path, tag string) error {
 	}
 	if isTextual(t) {
 		return nil
-	}
-	if hasOneWayText(t) {
-		s.oneWayText = append(s.oneWayText, t)
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
