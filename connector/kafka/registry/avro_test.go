@@ -110,6 +110,30 @@ func TestAvroWritesAnEpochTypeWithALogicalTypeInItsTag(t *testing.T) {
 	}
 }
 
+// Price has a MarshalText, which a struct that embeds it inherits.
+type Price struct{ Cents int64 }
+
+func (p Price) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%d cents", p.Cents), nil }
+
+// The Avro library infers a record for this struct in version 1.11 and a string in 1.12, which newest-deps tests.
+func TestAvroLosesNoFieldBesideAnEmbeddedMarshaler(t *testing.T) {
+	type offer struct {
+		Price
+		Item string
+	}
+	r := newServer(t).client()
+	c, err := Avro[offer](r, Subject("offer-value"))
+	if err != nil {
+		expect.Error(t, err, "would lose a part", "give the embedded field a name")
+		return
+	}
+	b, err := c.Append(nil, offer{Price{5}, "tea"})
+	expect.NoError(t, err)
+	if !bytes.Contains(b, []byte("tea")) {
+		t.Errorf("the message %q lacks the item", b)
+	}
+}
+
 // phase is an integer that is written by name.
 type phase int
 

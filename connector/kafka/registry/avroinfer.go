@@ -24,10 +24,15 @@ func inferRecord(t reflect.Type, infer func() (*avro.Schema, error)) (*avro.Sche
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w; set the schema with registry.Schema", t, err)
 	}
+	encoded := t
+	if schema.Root().Type != "record" {
+		// Version 1.12 of the library calls the text methods of the struct itself, as it does for an element.
+		encoded = reflect.SliceOf(t)
+	}
 	// The AppendText that codec.Timestamp inherits agrees with its own MarshalText.
-	if loss := marshaler.VisibleAvroLoss(t, reflect.TypeFor[codec.Timestamp]()); loss != "" {
+	if loss := marshaler.VisibleAvroLoss(encoded, reflect.TypeFor[codec.Timestamp]()); loss != "" {
 		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; "+
-			"give the embedded field a name, or set the schema with registry.Schema", t, loss)
+			"give the embedded field a name, or set the schema with registry.Schema", t, strings.TrimPrefix(loss, "[]"))
 	}
 	return schema, nil
 }
