@@ -71,7 +71,8 @@ func TestRealLoginInTheURL(t *testing.T) {
 // The server knows the user by the public key, so the test needs no operator. It checks the signature of the file's seed.
 func TestRealCredentialsFile(t *testing.T) {
 	t.Parallel()
-	user, err := nkeys.CreateUser()
+	// The functions that create keys have other parameters in nkeys v1, so the key comes from a seed of zeros.
+	user, err := nkeys.FromSeed([]byte("SU" + strings.Repeat("A", 54) + "EQ"))
 	expect.NoError(t, err)
 	public, _ := user.PublicKey()
 	seed, _ := user.Seed()
