@@ -341,8 +341,8 @@ func (p *probe) listEnds(ctx context.Context, parts []progress, stable bool) (ma
 	return ends, failure
 }
 
-// errNoProgress describes a batch whose length field is corrupt. The client mistakes it for a batch
-// that the fetch size limit has cut off, and fetches it again forever.
+// errNoProgress describes a batch whose length field is corrupt. Before version 1.22.6, the client mistakes it for a
+// batch that the fetch size limit has cut off, and fetches it again forever.
 var errNoProgress = errors.New("fetches return no complete batch; the log may be corrupt at this offset")
 
 // inspectStuck fetches from lagging partitions that make no progress. Most of them merely wait for

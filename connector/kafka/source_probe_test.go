@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // probed is a probe of partition 0 whose rounds the test runs.
@@ -186,9 +187,12 @@ func TestBatchWithACorruptLengthIsReported(t *testing.T) {
 	p.client.PollFetches(c.deadline()) // The client learns the leader.
 	serveBatch(c, func(b []byte) { b[9] = 1 })
 	p.update(p.split.partition(), func(pr *progress) { pr.movedAt = time.Now().Add(-stuckAfter) })
-	if failure := p.round(c.deadline()); failure == nil || !strings.Contains(failure.err.Error(), topic+"[0] at offset 0: fetches return no complete batch") {
-		t.Errorf("got %+v, want a failure with topic, partition and offset", failure)
+	failure := p.round(c.deadline())
+	if failure == nil {
+		t.Fatal("the probe reports no failure")
 	}
+	// The cause is errNoProgress, or the client's own error from version 1.22.6 on.
+	expect.Error(t, failure.err, topic+"[0] at offset 0: ", "batch")
 }
 
 func TestTombstoneOfBytesIsNil(t *testing.T) {
