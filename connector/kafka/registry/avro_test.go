@@ -124,8 +124,9 @@ func TestAvroLosesNoFieldBesideAnEmbeddedMarshaler(t *testing.T) {
 	r := newServer(t).client()
 	c, err := Avro[offer](r, Subject("offer-value"))
 	if err != nil {
-		expect.Error(t, err, "would lose a part", "give the embedded field a name")
-		return
+		expect.Error(t, err, "would lose a part", "give the embedded field a name", "registry.Schema")
+		c = newAvro[offer](t, r, Subject("offer-value"), Schema(`{"type": "record", "name": "offer",
+			"fields": [{"name": "Cents", "type": "long"}, {"name": "Item", "type": "string"}]}`))
 	}
 	b, err := c.Append(nil, offer{Price{5}, "tea"})
 	expect.NoError(t, err)

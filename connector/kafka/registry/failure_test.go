@@ -8,9 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type transport func(*http.Request) (*http.Response, error)
@@ -73,10 +75,18 @@ func TestInferredSchemaThatLosesAFieldIsRefused(t *testing.T) {
 		}
 	)
 	r := client(t, "http://127.0.0.1:1")
-	if _, err := Avro[embeds](r, Subject("s")); err == nil || !strings.Contains(err.Error(), "embeds.Time") {
-		t.Errorf("error %v, want one that names the field", err)
+	inferred, err := avro.SchemaFor[names]()
+	expect.NoError(t, err)
+	_, embedsErr := Avro[embeds](r, Subject("s"))
+	_, namesErr := Avro[names](r, Subject("s"))
+	if inferred.Root().Type == "record" {
+		expect.Error(t, embedsErr, "embeds.Time")
+		expect.NoError(t, namesErr)
+	} else {
+		// Version 1.12 of the library would write only the time of either struct.
+		expect.Error(t, embedsErr, "embeds inherits a marshaler")
+		expect.Error(t, namesErr, "names inherits a marshaler")
 	}
-	newAvro[names](t, r, Subject("s"))
 	newAvro[embeds](t, r)
 
 	type (
