@@ -42,13 +42,12 @@ func (f *sum) Process(c *stream.Ctx[string, string], v string) error {
 	return f.total.Set(total + n)
 }
 
-// stall blocks the stage at the record "0", so that its barrier is late.
+// stall blocks the stage at its first record, so that its barrier is late. Give it only one record: where a batch
+// ends depends on timing, so a second record could fall on either side of the barrier.
 func stall(s stream.Stream[string], reached, release *jobtest.Gate) stream.Stream[string] {
 	return stream.Map(s, func(v string) string {
-		if v == "0" {
-			reached.Open()
-			release.Wait()
-		}
+		reached.Open()
+		release.Wait()
 		return v
 	}, stream.ID("stall"))
 }
@@ -67,7 +66,7 @@ func TestC16RecordAfterTheBarrier(t *testing.T) {
 			end := jobtest.NewGate()
 			build := func(j *stream.Job) {
 				a := jobtest.Script(j, "a", script(records("1"), hold(afterOne), records("2"), hold(afterTwo), hold(end))...)
-				b := stall(jobtest.Script(j, "b", script(records("10", "0"), hold(end))...), stalled, release)
+				b := stall(jobtest.Script(j, "b", script(records("10"), hold(end))...), stalled, release)
 				k := stream.KeyBy(stream.Union(a, b), func(string) string { return "all" })
 				stream.To(stream.Process(k, "sum", newSum), "out", out)
 			}
@@ -84,13 +83,13 @@ func TestC16RecordAfterTheBarrier(t *testing.T) {
 			afterOne.Open()
 			r.reach(afterTwo)
 			if tc.mode == checkpoint.AtLeastOnce {
-				visible(t, out, 2) // 1 and 2; b's records wait in its stage
+				visible(t, out, 2) // 1 and 2; b's record waits in its stage
 			}
 			release.Open()
 			if err := <-id; err != nil {
 				t.Fatal(err)
 			}
-			visible(t, out, 4)
+			visible(t, out, 3)
 			r.kill()
 			before := len(out.Values())
 			afterTwo.Open()
@@ -109,7 +108,7 @@ func TestC18ChannelEndsDuringAlignment(t *testing.T) {
 	release := jobtest.NewGate()
 	build := func(j *stream.Job) {
 		a := jobtest.Script(j, "a", script(records("1"), hold(gate))...)
-		b := stall(jobtest.Script(j, "b", records("10", "0")...), stalled, release)
+		b := stall(jobtest.Script(j, "b", records("10")...), stalled, release)
 		k := stream.KeyBy(stream.Union(a, b), func(string) string { return "all" })
 		stream.To(stream.Process(k, "sum", newSum), "out", out)
 	}
@@ -126,13 +125,13 @@ func TestC18ChannelEndsDuringAlignment(t *testing.T) {
 	if err := <-id; err != nil {
 		t.Fatal(err)
 	}
-	visible(t, out, 3)
+	visible(t, out, 2)
 	r.kill()
 	gate.Open()
 	launch(t, dir, embedded.Options{}, build).end()
 	got := out.Values()
-	if len(got) != 3 || got[2] != "11" {
-		t.Errorf("sums %v, want three that end in 11", got)
+	if len(got) != 2 || got[1] != "11" {
+		t.Errorf("sums %v, want two that end in 11", got)
 	}
 }
 
