@@ -50,7 +50,9 @@ type Options struct {
 	// longer delays the next, and so can commits that keep taking longer. The first checkpoint starts
 	// after a random fraction of Interval, toward which the time of a restore counts.
 	// A source that resolves its start position, such as kafka.Latest, causes an extra checkpoint at once.
-	// Zero, the default, disables periodic checkpoints. Any other value requires Dir.
+	// Any value but zero requires Dir, and also makes ExponentialDelay the default restart strategy.
+	// For zero, the default, package runner uses 10 seconds if the job has a directory, or a minute in batch mode.
+	// To turn periodic checkpoints off, set the option execution.checkpointing.interval to 0.
 	Interval time.Duration
 	// Mode defaults to ExactlyOnce.
 	Mode Mode
@@ -81,6 +83,8 @@ type Options struct {
 	Incremental bool
 	// Dir is where checkpoints and the ledger are stored, in one subdirectory per job. It is a
 	// path, a URL (see runner.WithStorage) or Memory. Empty, the default, disables checkpoints.
+	// Package runner then refuses an unbounded job that writes to another system, unless the option
+	// execution.checkpointing.interval is 0.
 	Dir string
 	// SavepointDir is the directory for savepoints whose request names no directory. If it is
 	// empty, the default, such requests are refused.

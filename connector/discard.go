@@ -18,6 +18,9 @@ func (discard[T]) CommittableCodec() codec.Codec[NoCommit]                    { 
 func (discard[T]) NewWriter(SinkContext) (Writer[T, NoCommit], error)         { return discard[T]{}, nil }
 func (discard[T]) NewCommitter(CommitterContext) (Committer[NoCommit], error) { return nil, nil }
 
+// KeepsNoOutput tells package runner that a job needs no checkpoints for the sake of this sink.
+func (discard[T]) KeepsNoOutput() {}
+
 func (discard[T]) Write([]T, []int64) error            { return nil }
 func (discard[T]) Flush(context.Context) error         { return nil }
 func (discard[T]) PreCommit(int64) ([]NoCommit, error) { return nil, nil }

@@ -20,6 +20,9 @@ type EventCodec interface {
 // runs in the process that has built it, for example because it keeps its records in memory for the
 // caller, or reads a Go channel or standard input. A job with such a connector is refused where it
 // would run in several processes. A connector that wraps another one forwards the method.
+//
+// A sink that is bound to its process does not count as writing to another system, so an unbounded
+// job may use it without a checkpoint directory.
 type ProcessBound interface {
 	// InProcess reports whether the connector is bound to its process. reason says why, as a clause
 	// such as "it keeps its records in memory".

@@ -15,11 +15,15 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/runner/embedded"
 )
 
 // duplicateSignalWindow is the time within which a repeated signal counts as the same signal. A
 // terminal, a shell and a supervisor may each forward it.
 const duplicateSignalWindow = 200 * time.Millisecond
+
+// notFinished introduces the error of execution.fail-if-interrupted.
+const notFinished = "not finished"
 
 // runJob runs the job until it ends or a second signal arrives.
 func (p *program) runJob(inv *invocation) int {
@@ -123,6 +127,10 @@ func (p *program) supervise(x *execution, r *reporter) int {
 			r.end(o.finishedBefore, o.err)
 			if o.err == nil {
 				return exitDone
+			}
+			if errors.Is(o.err, embedded.ErrInterrupted) || errors.Is(o.err, ErrCanceled) {
+				p.report(notFinished, o.err)
+				return exitFailed
 			}
 			p.report("the job failed", o.err)
 			if x.resumes {

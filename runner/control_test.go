@@ -56,11 +56,11 @@ func found(t *testing.T, dirs []string) (discovery.Entry, *rest.Client) {
 	return jobs[0], c
 }
 
-// A job's program serves HTTP by default and can be found by name. When cancelled, it exits with
-// code 0, so that a supervisor does not restart it.
+// A job's program serves HTTP by default and can be found by name. When cancelled, an unbounded
+// job exits with code 0, so that a supervisor does not restart it.
 func TestJobIsFoundAndCancelled(t *testing.T) {
 	dirs := []string{filepath.Join(t.TempDir(), "run")}
-	h := newHarness(buildPipe, reach(func(ctx context.Context, e *fakeEngine) error {
+	h := newHarness(buildEndless, reach(func(ctx context.Context, e *fakeEngine) error {
 		e.opts.OnEvent(embedded.Event{Kind: embedded.Started, Attempt: 1})
 		entry, c := found(t, dirs)
 		doc, err := c.Jobs(ctx)
@@ -79,6 +79,22 @@ func TestJobIsFoundAndCancelled(t *testing.T) {
 	}
 	if jobs, err := discovery.List(dirs); err != nil || len(jobs) != 0 {
 		t.Errorf("after the job ended, discovery found %v, error %v", jobs, err)
+	}
+}
+
+func TestCancelledBoundedJobReportsNoSuccess(t *testing.T) {
+	dirs := []string{filepath.Join(t.TempDir(), "run")}
+	h := newHarness(buildPipe, reach(func(ctx context.Context, _ *fakeEngine) error {
+		entry, c := found(t, dirs)
+		if err := c.Cancel(context.WithoutCancel(ctx), entry.ID); err != nil {
+			t.Error(err)
+		}
+		<-ctx.Done()
+		return context.Cause(ctx)
+	}))
+	h.http, h.runtimeDirs = "127.0.0.1:0", dirs
+	if code := h.run([]string{"run"}); code != exitFailed || !strings.Contains(h.err.String(), "not finished: the job was cancelled") {
+		t.Errorf("exit code %d: %s", code, h.err.String())
 	}
 }
 

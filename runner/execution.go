@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -154,6 +155,9 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 		finishedBefore, err = true, nil
 	}
 	if failure := redact.Error(stopServices()); failure != nil {
+		if errors.Is(err, embedded.ErrInterrupted) {
+			err = nil // The failure has caused the stop, and must not pass for a mere interruption.
+		}
 		err = errors.Join(failure, err)
 	}
 	x.tracker.end(err, ctx.Err() != nil)

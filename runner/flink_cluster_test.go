@@ -110,7 +110,7 @@ func (c *mockCluster) body(route string) (string, bool) {
 }
 
 func (c *mockCluster) submit(t *testing.T, flags ...string) (*harness, int) {
-	return c.run(t, newHarness(buildPipe, nil), slices.Concat([]string{"submit", c.url, "--checkpoint-dir", "/data", "--installed-binary", "/opt/job"}, flags)...)
+	return c.run(t, newHarness(buildEndless, nil), slices.Concat([]string{"submit", c.url, "--checkpoint-dir", "/data", "--installed-binary", "/opt/job"}, flags)...)
 }
 
 func (c *mockCluster) run(t *testing.T, h *harness, args ...string) (*harness, int) {
@@ -219,13 +219,37 @@ func TestFlinkSubmitDetaches(t *testing.T) {
 	if code != exitDone || h.out.String() != "J\n" || h.err.Len() > 0 {
 		t.Errorf("exit code %d:\n%s%s", code, &h.out, &h.err)
 	}
-	h = newHarness(buildPipe, nil)
+	h = newHarness(buildEndless, nil)
 	h.stdout = writerFunc(func() { h.signal <- syscall.SIGINT }) // It receives only the job's id.
 	h, code = c.run(t, h, "submit", "--checkpoint-dir", "/data", c.url, "--installed-binary", "/opt/job")
 	wantOutput(t, h, code, exitDone, "detached; the job continues", "test-job flink stop http://127.0.0.1")
 	if _, cancelled := c.body("PATCH /jobs/J"); cancelled {
 		t.Error("the signal cancelled the job")
 	}
+}
+
+func TestFlinkSubmitOfAnInterruptedBoundedJobReportsNoSuccess(t *testing.T) {
+	finished := map[string]response{detailsRoute: details("FINISHED", "FINISHED", 100)}
+	canceled := map[string]response{detailsRoute: details("CANCELED", "CANCELED", 100)}
+	stopped := map[string]response{
+		detailsRoute:     finished[detailsRoute],
+		checkpointsRoute: {body: `{"latest":{"savepoint":{"id":1,"checkpoint_type":"SYNC_SAVEPOINT","external_path":"/data/savepoint-1"}}}`},
+	}
+	submit := func(c *mockCluster, h *harness, flags ...string) (*harness, int) {
+		return c.run(t, h, append([]string{"submit", c.url, "--checkpoint-dir", "/data", "--installed-binary", "/opt/job"}, flags...)...)
+	}
+	h, code := submit(newMockCluster(t, nil, finished), newHarness(buildPipe, nil))
+	wantOutput(t, h, code, exitDone)
+	for _, end := range []map[string]response{canceled, stopped} {
+		h, code = submit(newMockCluster(t, nil, end), newHarness(buildPipe, nil))
+		wantOutput(t, h, code, exitFailed, "its output is incomplete")
+		h, code = submit(newMockCluster(t, nil, end), newHarness(buildPipe, nil), "-Dexecution.fail-if-interrupted=false")
+		wantOutput(t, h, code, exitDone)
+	}
+	h = newHarness(buildPipe, nil)
+	h.stdout = writerFunc(func() { h.signal <- syscall.SIGINT }) // It receives only the job's id.
+	h, code = submit(newMockCluster(t, nil), h)
+	wantOutput(t, h, code, exitFailed, "detached; the job continues")
 }
 
 type writerFunc func()

@@ -22,7 +22,11 @@ func (p *program) writeJar(inv *invocation) int {
 	if inv.operand == "" {
 		return p.misuse(flinkJar, "missing the name of the file: %s flink jar FILE", p.name)
 	}
-	jar, code := p.pack(inv)
+	j, code := p.prepare(inv)
+	if code != exitDone {
+		return code
+	}
+	jar, code := p.pack(inv, j)
 	if code != exitDone {
 		return code
 	}
@@ -54,11 +58,7 @@ func replaceFile(path string, jar *flink.Jar) error {
 
 // pack checks that the job can run on Flink, prints its warnings and returns its jar. On failure it
 // reports the error and returns an exit code other than exitDone.
-func (p *program) pack(inv *invocation) (*flink.Jar, int) {
-	j, code := p.prepare(inv)
-	if code != exitDone {
-		return nil, code
-	}
+func (p *program) pack(inv *invocation, j *job) (*flink.Jar, int) {
 	binaries, err := p.binaries(inv.flink)
 	jar, code := p.planJar(inv, j, &shippedJob{Rewind: p.opts.rewind, Fresh: p.opts.fresh, AcceptLoss: p.opts.acceptLoss}, err)
 	if code != exitDone {

@@ -27,13 +27,17 @@ func (p *program) submit(inv *invocation) int {
 	if err != nil {
 		return p.misuse(flinkSubmit, "%v", err)
 	}
-	jar, code := p.pack(inv)
+	j, code := p.prepare(inv)
+	if code != exitDone {
+		return code
+	}
+	jar, code := p.pack(inv, j)
 	if code != exitDone {
 		return code
 	}
 	ctx, stop := p.untilSignal()
 	defer stop()
-	f := &follower{program: p, screen: p.newConsole(), quiet: inv.quiet, summary: client.Summary}
+	f := &follower{program: p, screen: p.newConsole(), quiet: inv.quiet, summary: client.Summary, mustFinish: j.graph.FailsIfInterrupted}
 	if inv.output == "json" {
 		f.json = p.stdout
 	}
@@ -57,6 +61,9 @@ func (p *program) submit(inv *invocation) int {
 		f.write(f.line("detached", status))
 		const detached = "%[2]v: detached; the job continues on the cluster. To end it, run: %[1]s flink stop %[3]s DIR, or %[1]s flink cancel %[3]s"
 		f.screen.say(p.name, slog.LevelInfo, fmt.Sprintf(detached, p.name, context.Cause(ctx), client.Address()))
+		if f.mustFinish {
+			return exitFailed // The caller has waited for the job's output, which is incomplete.
+		}
 		return exitDone
 	case err != nil:
 		l := f.line("detached", status)
@@ -76,6 +83,8 @@ type follower struct {
 	json  io.Writer
 	quiet bool
 	id    string
+	// mustFinish is true if only the end of the job's input counts as a success.
+	mustFinish bool
 	// summary is flink.Client.Summary.
 	summary func(ctx context.Context, id string) (observe.Summary, error)
 
@@ -216,6 +225,12 @@ func (f *follower) end(s flink.Status) int {
 	f.note("%s", text)
 	if s.State == rest.Failed {
 		f.program.report("the job failed", errors.New(failure))
+		return exitFailed
+	}
+	// Flink also reports a job that was stopped with a savepoint as finished.
+	interrupted := s.State == rest.Canceled || s.StopSavepoint != ""
+	if interrupted && f.mustFinish {
+		f.program.report(notFinished, errors.New("the job was stopped or canceled before the end of its input, so its output is incomplete"))
 		return exitFailed
 	}
 	return exitDone

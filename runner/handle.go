@@ -61,7 +61,8 @@ func Start(ctx context.Context, name string, build func(*stream.Job), opts ...Op
 }
 
 // Wait blocks until the job has ended, and returns what [Run] would return. The result is nil after
-// a stop, and context.Canceled after [Handle.Cancel]. The job has then released its checkpoint
+// a stop, and context.Canceled after [Handle.Cancel]. If a stop has left the output of a bounded job or a
+// scheduled run incomplete, it wraps [embedded.ErrInterrupted]. The job has then released its checkpoint
 // directory, unless a stop has timed out, and may be started again.
 func (h *Handle) Wait() error {
 	<-h.done
@@ -113,6 +114,7 @@ func (h *Handle) Savepoint(ctx context.Context, dir string) (path string, err er
 // StopWithSavepoint stops the sources, takes a savepoint as [Handle.Savepoint] does, and waits
 // until the job has ended. Open windows and timers are kept, and the next start resumes from the
 // savepoint. If the savepoint fails, the job is not stopped: it restarts as after any failure.
+// Otherwise the error is the result of [Handle.Wait].
 //
 // A job without a checkpoint directory resumes only with [WithRestore]. It keeps running if dir
 // accepts no files, but loses its state if the savepoint fails later.
@@ -144,7 +146,8 @@ func (h *Handle) DrainWithSavepoint(ctx context.Context, dir string) (path strin
 func (h *Handle) Stop(ctx context.Context) error {
 	h.x.tracker.suspend()
 	h.x.engine.SuspendAfterRestore()
-	if err := h.awaitEnd(ctx); err != nil {
+	err := h.awaitEnd(ctx)
+	if err != nil && !errors.Is(err, embedded.ErrInterrupted) {
 		return err
 	}
 	if failure := h.x.tracker.unrecovered(); failure != nil && h.Status().State == string(observe.Suspended) {
@@ -153,7 +156,7 @@ func (h *Handle) Stop(ctx context.Context) error {
 		}
 		return fmt.Errorf("the job stopped without a final snapshot, because it had failed; the next start resumes from the last checkpoint: %w", failure)
 	}
-	return nil
+	return err
 }
 
 // PublishedUntil returns the event time that separates the published results from the others, once

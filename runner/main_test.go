@@ -260,7 +260,7 @@ func TestBuildErrors(t *testing.T) {
 func TestExactlyOnceSinkNeedsCheckpoints(t *testing.T) {
 	maker, _ := fake(finish)
 	for args, want := range map[string]string{
-		"run": `sink "once" is exactly-once, which needs checkpoints: set --checkpoint-interval and --checkpoint-dir`,
+		"run": `sink "once" is exactly-once, which needs checkpoints: set --checkpoint-dir`,
 		"run --checkpoint-interval 1s --checkpoint-dir memory: -D execution.checkpointing.mode=at-least-once": `sink "once" is exactly-once, but checkpoints are at-least-once`,
 	} {
 		h := newHarness(buildExactlyOnce, maker)

@@ -30,7 +30,8 @@ func startWatched(t *testing.T, build func(*stream.Job), opts ...runner.Option) 
 	t.Helper()
 	j := &watchedJob{t: t}
 	log := slog.New(slog.NewTextHandler(j, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	h, err := runner.Start(t.Context(), "job", build, append(opts, runner.WithParallelism(1), runner.WithLogger(log))...)
+	stopsEarly := runner.WithOption("execution.fail-if-interrupted", "false")
+	h, err := runner.Start(t.Context(), "job", build, append(opts, runner.WithParallelism(1), runner.WithLogger(log), stopsEarly)...)
 	expect.NoError(t, err)
 	j.Handle = h
 	t.Cleanup(func() { <-h.Done() })

@@ -32,7 +32,8 @@ import (
 // finished, was suspended or was cancelled, 1 if it failed, 2 for an invalid command line or
 // configuration, and 130 if a second signal ended the process immediately. The first SIGINT or
 // SIGTERM suspends the job: it takes a final snapshot, and running the same command again resumes
-// from that snapshot.
+// from that snapshot. A bounded job or a scheduled run that is suspended or cancelled exits with 1,
+// because its output is incomplete, unless execution.fail-if-interrupted is false.
 //
 // With --log-format json, every line on standard error is JSON. Main then also replaces the default
 // logger of the packages log and log/slog, unless the program has set its handler or its output.
@@ -63,7 +64,7 @@ func Main(name string, build func(*stream.Job), opts ...Option) {
 //
 // Run returns nil if the job finished, in this run or an earlier run. It returns the cause of ctx
 // if ctx ended first, [ErrCanceled] if a client cancelled the job over HTTP (see [WithHTTP]), and
-// otherwise the error that failed the job.
+// otherwise the error that failed the job. After a stop over HTTP, it returns what [Handle.Wait] does.
 func Run(ctx context.Context, name string, build func(*stream.Job), opts ...Option) error {
 	return run(ctx, name, build, collectOptions(opts), newEmbedded)
 }

@@ -15,7 +15,6 @@ func (j *job) configureScheduledRun(onFlink bool) error {
 	if !config.Get[bool](j.values, config.UntilCaughtUp) {
 		return nil
 	}
-	j.graph.FailsIfInterrupted = config.Get[bool](j.values, config.FailIfInterrupted)
 	j.graph.OvertakesQuietInputs = config.Get[bool](j.values, config.OvertakeQuiet)
 	var errs []error
 	for _, n := range j.graph.Nodes {

@@ -11,11 +11,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/dryrun"
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/ondisk"
@@ -123,7 +121,10 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	kafka.Fetches = jobcontext.NewFetchBudget(config.Get[int64](values, config.KafkaSourceMemory), memory.Limit())
 	j := &job{graph: g, values: values, kafka: kafka}
 	j.batch, err = embedded.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
-	j.configErr = errors.Join(err, j.check())
+	if err := j.implyInterval(); err != nil {
+		return nil, usageError{err}
+	}
+	j.configErr = errors.Join(err, j.check(s.onFlink))
 	if !s.onFlink && j.serves(config.HTTPAddress) {
 		j.configErr = errors.Join(j.configErr, values.CheckHTTP())
 	}
@@ -136,6 +137,9 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if err := j.configureScheduledRun(s.onFlink); err != nil {
 		return nil, usageError{err}
 	}
+	// A stop is the regular end of any other job.
+	hasEnd := g.ScheduledRun || isBounded(g)
+	g.FailsIfInterrupted = hasEnd && config.Get[bool](values, config.FailIfInterrupted)
 	g.SetDecimalForm(j.text(jobcontext.DecimalFormKey))
 	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
 	g.CommitPace = j.text(config.CommitPace)
@@ -161,23 +165,9 @@ func checkBackend(values *config.Set) error {
 }
 
 // check returns an error for options that conflict with each other or with the job.
-func (j *job) check() error {
+func (j *job) check(onFlink bool) error {
 	c := j.checkpoints()
-	errs := []error{c.Validate(), j.restarts().Validate()}
-	for _, n := range j.graph.Nodes {
-		body, sink := n.Body.(stage.SinkFactory)
-		if !sink || body.Delivery() != connector.ExactlyOnce || j.isDryRun() {
-			continue
-		}
-		switch {
-		case c.Interval == 0:
-			errs = append(errs, fmt.Errorf("%s: sink %q is exactly-once, which needs checkpoints: set --checkpoint-interval and --checkpoint-dir, or give the sink another delivery guarantee", n.Site, n.ID))
-		case c.Mode != checkpoint.ExactlyOnce:
-			errs = append(errs, fmt.Errorf("%s: sink %q is exactly-once, but checkpoints are at-least-once: set %s to %s, or give the sink another delivery guarantee",
-				n.Site, n.ID, config.CheckpointMode, config.ExactlyOnce))
-		}
-	}
-	return errors.Join(errs...)
+	return errors.Join(c.Validate(), j.restarts().Validate(), j.checkSinks(onFlink))
 }
 
 // warnings returns messages about settings that are valid but probably mistakes.
@@ -191,7 +181,8 @@ func (j *job) warnings() []string {
 	if n := config.Get[int64](j.values, config.LSMMemory); n > 0 && n < little {
 		out = append(out, fmt.Sprintf("%s is %d bytes: nearly all state will be read from disk and written back each time", config.LSMMemory, n))
 	}
-	if set, raised := j.duration(config.CheckpointInterval), j.checkpoints().Interval; set > 0 && raised > set {
+	set, raised := j.duration(config.CheckpointInterval), j.checkpoints().Interval
+	if j.choosesInterval() && set > 0 && raised > set {
 		out = append(out, fmt.Sprintf("%s is raised from %v to %v, the value of %s", config.CheckpointInterval, set, raised, config.CheckpointMinPause))
 	}
 	if dir := j.text(config.CheckpointDir); j.graph.LocalCopyDir != "" && (dir == "" || dir == config.MemoryDir) {

@@ -99,7 +99,7 @@ func TestRuntimeMode(t *testing.T) {
 	}{
 		{"", settings{}, false, 0},
 		{"", flag("batch"), true, time.Minute},
-		{stream.Batch, flag("streaming"), false, 0},
+		{stream.Batch, flag("streaming"), false, 10 * time.Second},
 		{stream.Automatic, settings{}, true, 0},
 		{"", settings{environ: []string{"WEIR_EXECUTION_RUNTIME_MODE=automatic"}}, true, 0},
 	} {

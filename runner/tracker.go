@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -159,7 +160,7 @@ func (t *tracker) end(err error, ctxEnded bool) {
 	defer t.mu.Unlock()
 	c := &t.counts
 	switch {
-	case err == nil && (c.Suspending || c.Phase == observe.Suspended):
+	case errors.Is(err, embedded.ErrInterrupted), err == nil && (c.Suspending || c.Phase == observe.Suspended):
 		c.Phase = observe.Suspended
 	case err == nil:
 		c.Phase = observe.Finished

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"strconv"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -98,7 +99,7 @@ func build(o options, dir string, generate func(int64) order, sum *atomic.Int64)
 	return func(j *stream.Job) {
 		j.Parallelism(int(o.parallelism))
 		j.StateBackend(stream.StateBackend(o.backend))
-		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval, Incremental: o.incremental})
+		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Incremental: o.incremental})
 		s := stream.From(j, "source", datagen.Source(o.records, generate), sourceTime(o.job))
 		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
 	}
@@ -108,6 +109,9 @@ func runnerOptions(o options, dir string) []runner.Option {
 	return []runner.Option{
 		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
 		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"),
+		// As an option, and unlike in code, an interval of 0 turns periodic checkpoints off.
+		runner.WithOption("execution.checkpointing.interval", strconv.FormatInt(o.interval.Milliseconds(), 10)),
+		runner.WithOption("execution.fail-if-interrupted", "false"), // A measurement of restarts stops the job early.
 	}
 }
 

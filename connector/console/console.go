@@ -54,6 +54,9 @@ func (s *sink[T]) InProcess() (reason string, ok bool) {
 	return "", false
 }
 
+// KeepsNoOutput tells package runner that a job needs no checkpoints for the sake of this sink.
+func (s *sink[T]) KeepsNoOutput() {}
+
 func (s *sink[T]) Delivery() connector.Delivery { return connector.AtLeastOnce }
 
 func (s *sink[T]) CommittableCodec() codec.Codec[connector.NoCommit] {

@@ -54,7 +54,7 @@ func (s *source) check(ctx context.Context, job connector.Config) error {
 			"that belong to the production job: check the change with weir check, or test it with package streamtest"))
 	case job.CheckpointInterval == 0:
 		return connector.Fatal(errors.New("a source of package funcsource acknowledges records after a checkpoint, but the job takes none: " +
-			"set --checkpoint-dir and --checkpoint-interval; the interval may be long, because the source requests its own checkpoints"))
+			"set --checkpoint-dir, and do not set --checkpoint-interval to 0"))
 	}
 	return s.config.err
 }

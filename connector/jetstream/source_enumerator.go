@@ -53,7 +53,6 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, rest
 		e.reportChange()
 	} else {
 		e.earlier, _ = e.resolvedStart().Kept().(*cursor)
-		e.warnOfRereading()
 	}
 	return e, nil
 }

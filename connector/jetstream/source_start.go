@@ -7,7 +7,6 @@ import (
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -97,17 +96,7 @@ func (e *enumerator) resolveStart(ctx context.Context, c *connection, info *nats
 		return e.earlier.Next, nil
 	}
 	e.ctx.Logger().Warn("the stream has deleted the messages at which the job started, so the restart begins at "+
-		"the oldest message; set --checkpoint-dir and --checkpoint-interval to resume where the job was",
+		"the oldest message; enable checkpoints with --checkpoint-dir to resume where the job was",
 		"stream", c.stream)
 	return firstOf(info), nil
-}
-
-// warnOfRereading warns of a source without stored positions that will repeat its work at the next start.
-func (e *enumerator) warnOfRereading() {
-	job := jobcontext.From(e.ctx.Context())
-	if job.Forgetful && !job.DryRun && e.start.kind == earliest && e.config.stop == nil {
-		health.WarnOnce(e.ctx.Context(), "the job has no checkpoints, so this JetStream source reads all messages "+
-			"again at each start; set --checkpoint-dir and --checkpoint-interval to resume, "+
-			"or pass jetstream.StartAt(jetstream.Latest()) to read only new messages")
-	}
 }

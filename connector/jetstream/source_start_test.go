@@ -44,16 +44,6 @@ func TestRealStartIsResolvedOnce(t *testing.T) {
 	log.await(t, "has deleted the messages at which the job started")
 }
 
-func TestRealRereadingWithoutCheckpointsWarns(t *testing.T) {
-	t.Parallel()
-	ctx, logger, log := monitored(t)
-	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.Forgetful = true })
-	run, err := connectortest.StartSource(newFixture(t).source(), 1, nil, &connectortest.Context{Ctx: ctx, Log: logger})
-	expect.NoError(t, err)
-	defer run.Close()
-	log.await(t, "reads all messages again at each start")
-}
-
 // startWith starts a source in a job with the given values, and runs it until it has read everything.
 func startWith(
 	t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot, job jobcontext.SourceStart,

@@ -144,7 +144,7 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	if len(d.expired) > 0 {
 		e.ctx.Logger().Warn("kafka has deleted the records at which the job started, so the restart begins at "+
-			"the oldest records; set --checkpoint-dir and --checkpoint-interval to resume where the job was",
+			"the oldest records; enable checkpoints with --checkpoint-dir to resume where the job was",
 			"partitions", d.expired)
 	}
 	if len(d.truncated) > 0 && e.config.table {

@@ -151,7 +151,7 @@ func (e *enumerator) restartRegion(splits []Split, subtask int) {
 		offsets, _ := result.(map[partition]int64)
 		if err != nil { // An error would fail the other regions too, whereas a reader waits for the brokers.
 			e.ctx.Logger().Warn("kafka source could not look up its offsets for a restart, so it repeats its input "+
-				"since the job started; set --checkpoint-dir and --checkpoint-interval to resume where the job was",
+				"since the job started; enable checkpoints with --checkpoint-dir to resume where the job was",
 				"error", err)
 		} else if e.discoverer.repeatsInput(offsets) {
 			e.ctx.Logger().Warn(jobcontext.RepeatedInputWarning)

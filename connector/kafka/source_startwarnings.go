@@ -24,11 +24,6 @@ func (e *enumerator) warnOfRereading() {
 	if e.started || job.DryRun {
 		return
 	}
-	if job.Forgetful && c.start.kind == earliest && !e.bounded() && !c.table {
-		health.WarnOnce(e.ctx.Context(), "the job has no checkpoints, so this Kafka source reads all records "+
-			"again at each start; set --checkpoint-dir and --checkpoint-interval to resume, "+
-			"or pass kafka.StartAt(kafka.Latest()) to read only new records")
-	}
 	if job.EmptyStart && c.group != "" && c.start.kind != committed {
 		own := commitMetadata(e.ctx.Context(), e.ctx.Config())
 		lookUp := func(ctx context.Context) (any, error) { return c.groupOffsets(ctx, own) }

@@ -27,7 +27,7 @@ func (c *Checkpoints) Join(ctx connector.ReaderContext) (Share, error) {
 		return &quota{wake: ctx.Wake, left: math.MaxInt}, nil
 	}
 	if ctx.Config().CheckpointInterval <= 0 {
-		return nil, fmt.Errorf("rate limit of %d records per checkpoint requires checkpoints; set execution.checkpointing.interval", c.records)
+		return nil, fmt.Errorf("rate limit of %d records per checkpoint requires checkpoints; set execution.checkpointing.dir, and do not set execution.checkpointing.interval to 0", c.records)
 	}
 	part := c.records / p
 	if ctx.Subtask() < c.records%p {

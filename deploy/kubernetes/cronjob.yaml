@@ -37,7 +37,6 @@ spec:
               args:
                 - run
                 - --until-caught-up
-                - -Dexecution.fail-if-interrupted=true # A pod that is evicted must not complete the Job.
                 - --checkpoint-dir=/var/lib/visits/checkpoints
                 - --checkpoint-interval=1m
                 - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.

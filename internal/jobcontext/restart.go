@@ -18,7 +18,7 @@ const (
 
 // RepeatedInputWarning is logged by a source that starts at "latest" when it restarts under KeepStartOrCommitted.
 const RepeatedInputWarning = "the job has no checkpoints, so this restart repeats the source's input since the job " +
-	"started, and the output for it; set --checkpoint-dir and --checkpoint-interval to resume where the job was, or " +
+	"started, and the output for it; enable checkpoints with --checkpoint-dir to resume where the job was, or " +
 	RestartResolvesStartKey + "=true to skip to the newest input"
 
 // RestartRule returns the rule for a source's restarts. A dry run has no checkpoints only because it is a rehearsal,

@@ -19,8 +19,6 @@ type SourceStart struct {
 	CheckpointStart func()
 	// EmptyStart is true if the job has restored no snapshot, and was not started with --fresh.
 	EmptyStart bool
-	// Forgetful is true if the job has no checkpoints, and if no table or initial load needs the source's old records.
-	Forgetful bool
 }
 
 // StartTime is the time of --start-at for one source, less the disorder of its records.

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 )
 
@@ -21,20 +22,23 @@ func (a *attempt) suspendWhenCaughtUp() func() {
 	}
 }
 
-var errInterrupted = errors.New("the run was stopped before it had caught up with its input, " +
-	"so its output is incomplete; run the same command again")
+// ErrInterrupted is wrapped by the result of a bounded job or a scheduled run that was stopped before it had processed
+// its input. The stop itself is not affected, and takes its snapshot. With execution.fail-if-interrupted=false, the
+// result is nil instead.
+var ErrInterrupted = errors.New("the job was interrupted")
 
-// reportInterruption is called when the job has ended without an error. It returns the error of a scheduled run that
-// must not count as a success.
+// reportInterruption is called when the job has ended without an error. It returns the error of a run that must not
+// count as a success.
 func (j *Job) reportInterruption() error {
 	j.mu.Lock()
 	interrupted := j.stopped && !j.caughtUp.Load()
 	j.mu.Unlock()
-	switch {
-	case interrupted && j.graph.FailsIfInterrupted:
-		return errInterrupted
-	case interrupted && j.graph.ScheduledRun:
-		j.log.Warn(errInterrupted.Error() + ", and set execution.fail-if-interrupted to let a scheduler do that")
+	if !interrupted || !j.graph.FailsIfInterrupted {
+		return nil
 	}
-	return nil
+	goal := "the end of its input"
+	if j.graph.ScheduledRun {
+		goal = "it had caught up with its input"
+	}
+	return fmt.Errorf("%w before %s, so its output is incomplete; run the same command again", ErrInterrupted, goal)
 }

@@ -140,11 +140,11 @@ var options = append([]*Option{
 		Specials: []Special{{Text: "0", Means: "1 ms"}, {Text: "-1", Note: "a batch never waits without a limit, so the default timeout applies"}},
 		Help:     "Maximum time that a record waits for its batch to fill. 0 means 1 ms."},
 
-	{Key: CheckpointInterval, Kind: duration(1e6), DefaultText: "no checkpoints", Flag: "checkpoint-interval", Arg: "DURATION",
+	{Key: CheckpointInterval, Kind: duration(1e6), DefaultText: "10 s with a directory", Flag: "checkpoint-interval", Arg: "DURATION",
 		Specials: []Special{{Text: "0"}, {Text: "-1"}},
-		Help:     "Time from the start of one checkpoint to the start of the next. 0 and -1 turn checkpoints off."},
+		Help:     "Time from the start of one checkpoint to the start of the next. 0 and -1 turn periodic checkpoints off, and let an unbounded job write to other systems without a directory."},
 	{Key: CheckpointDir, Kind: text(), DefaultText: "none", Flag: "checkpoint-dir", Arg: "DIR", Old: []string{"state.checkpoints.dir"},
-		Help: "Directory for checkpoints, required if an interval is set. It may be a URL such as s3://bucket/weir if the job includes that storage. \"memory:\" keeps checkpoints in memory, for tests."},
+		Help: "Directory for checkpoints, which turns them on. It is required with an interval, and for an unbounded job that writes to another system. It may be a URL such as s3://bucket/weir if the job includes that storage. \"memory:\" keeps checkpoints in memory, for tests."},
 	{Key: CheckpointStorage, Kind: choice(storageFilesystem, storageJobManager), Default: storageFilesystem, Old: []string{"state.checkpoint-storage"},
 		Help: "Checkpoint storage, by its Flink name. jobmanager keeps snapshots in memory if no directory is set."},
 	{Key: SavepointDir, Kind: text(), DefaultText: "none", Old: []string{"state.savepoints.dir"},
@@ -196,8 +196,8 @@ var options = append([]*Option{
 		Help: "Rehearse beside the running job: restore a copy of its snapshot, read the real sources, and write the records of each sink as JSON lines to this new local directory. The job's own functions still make their calls."},
 	{Key: UntilCaughtUp, Kind: boolean(), Default: "false", Flag: "until-caught-up", FlagYields: true, VariableYields: true,
 		Help: "Read what has arrived until this start, commit the output, take a final snapshot and exit with code 0. Open windows stay open, and the same command continues from there. It needs a checkpoint directory."},
-	{Key: FailIfInterrupted, Kind: boolean(), Default: "false", VariableYields: true,
-		Help: "With --until-caught-up, exit with code 1 if the run is stopped or canceled before it has caught up, so that a scheduler repeats it. A stop still takes its final snapshot."},
+	{Key: FailIfInterrupted, Kind: boolean(), Default: "true", VariableYields: true,
+		Help: "Exit with code 1 if a bounded job or a run with --until-caught-up is stopped or canceled before it has processed its input, so that a scheduler repeats it. A stop still takes its final snapshot."},
 	{Key: OvertakeQuiet, Kind: boolean(), Default: "false", VariableYields: true,
 		Help: "With --until-caught-up, let an input with records move event time on without an idle input that has none " +
 			"in this run, even behind KeepFirstTime or AssignEventTime. Each run then publishes its windows, but older " +
@@ -217,12 +217,12 @@ var options = append([]*Option{
 
 	{Key: RestartType, Kind: choice(RestartNone, "off=none", "disable=none", RestartFixed, "fixeddelay="+RestartFixed, RestartFailureRate, "failurerate="+RestartFailureRate,
 		RestartExponential, "exponentialdelay="+RestartExponential),
-		DefaultText: "exponential-delay with checkpoints, none without", Old: []string{"restart-strategy"},
+		DefaultText: "exponential-delay if a checkpoint interval is set, else none", Old: []string{"restart-strategy"},
 		Help: "Restart strategy to apply when the job fails."},
 	{Key: Failover, Kind: choice(FailoverRegion, FailoverFull), Default: FailoverRegion,
 		Help: "Which subtasks restart after a failure. region restarts the subtasks that exchange records with the failed subtask, or the whole job if they include an exactly-once sink. full always restarts the whole job."},
 	{Key: jobcontext.RestartResolvesStartKey, VariableYields: true, Kind: boolean(), Default: "false",
-		Help: "In a job without a checkpoint interval, let a restart resolve the start position of each Kafka and " +
+		Help: "In a job without periodic checkpoints, let a restart resolve the start position of each Kafka and " +
 			"JetStream source again. A source that starts at Latest then skips the records that it has not processed, " +
 			"instead of repeating all records since the job started."},
 	{Key: FixedAttempts, Kind: attempts(0), Default: "1", Help: "Number of restarts before the job fails permanently."},

@@ -2,7 +2,6 @@ package master
 
 import (
 	"context"
-	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
@@ -22,8 +21,7 @@ func (m *Master) CheckStart(ctx context.Context) error {
 }
 
 // sourceStart returns what the enumerator of a source needs in order to begin without stored positions.
-func (m *Master) sourceStart(source *graph.Node, config Source, load jobcontext.Load) jobcontext.SourceStart {
-	checkpoints := m.cfg.Checkpoint.Enabled() || m.cfg.Checkpoint.Interval > 0
+func (m *Master) sourceStart(source *graph.Node, config Source) jobcontext.SourceStart {
 	rule := m.restartRule()
 	var resolved jobcontext.ResolvedStarts
 	if rule != jobcontext.ResolveAgain {
@@ -34,7 +32,6 @@ func (m *Master) sourceStart(source *graph.Node, config Source, load jobcontext.
 		OnRestart:  rule,
 		NoProgress: !m.attempt.Restored.HasProgress(),
 		EmptyStart: m.attempt.UnrequestedEmptyState(),
-		Forgetful:  !checkpoints && load == jobcontext.LoadNotAwaited && !feedsTable(m.cfg.Graph, source),
 		CheckpointStart: func() {
 			// Batch mode has an interval even if the user sets none, and would publish a small first part of its output.
 			if !config.Config.Batch {
@@ -54,16 +51,4 @@ func (m *Master) restartRule() jobcontext.RestartRule {
 		return jobcontext.ResolveAgain
 	}
 	return jobcontext.KeepStartOrCommitted
-}
-
-// feedsTable reports whether the records of a source reach a table or state that is served.
-func feedsTable(g *graph.Graph, source *graph.Node) bool {
-	reached := map[*graph.Node]bool{}
-	for _, n := range g.Nodes { // Producers come first.
-		reached[n] = n == source || slices.ContainsFunc(n.Inputs, func(e graph.Edge) bool { return reached[e.From] })
-		if reached[n] && (n.Rows != graph.NoRows || n.Served) {
-			return true
-		}
-	}
-	return false
 }

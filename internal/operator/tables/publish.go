@@ -92,7 +92,7 @@ func (o *publishOp) open() error {
 
 func (o *publishOp) warn(c *stage.Context) {
 	if c.CheckpointInterval == 0 && o.unbounded && !o.immediate {
-		c.Logger.Warn("the table is written only at checkpoints, and the job takes no periodic checkpoints; set a checkpoint interval, or pass table.Immediately to table.To")
+		c.Logger.Warn("the table is written only at checkpoints, and the job takes no periodic checkpoints; enable checkpoints with --checkpoint-dir, or pass table.Immediately to table.To")
 	}
 	if c.Restore == nil && c.Attempt > 1 {
 		c.Logger.Warn("the table starts without state, so rows that an earlier run has written may stay in the destination although they are obsolete; empty the destination before a fresh start")

@@ -35,8 +35,8 @@ func (s *series) keyedSink(opts ...kafka.SinkOption) *kafka.TopicSink[int] {
 }
 
 func TestInterruptedRunIsNoSuccess(t *testing.T) {
-	s := newSeries(t, "set execution.fail-if-interrupted")
-	limit, strict := ratelimit.PerSecond(1), runner.WithOption("execution.fail-if-interrupted", "true")
+	s := newSeries(t, "interrupted")
+	limit, lenient := ratelimit.PerSecond(1), runner.WithOption("execution.fail-if-interrupted", "false")
 	build := func(j *stream.Job) numbers { return stream.From(j, "a", ratelimit.Limit(s.topic("a"), limit)) }
 	interrupt := func(opts ...runner.Option) error {
 		before := s.out.Len()
@@ -45,13 +45,13 @@ func TestInterruptedRunIsNoSuccess(t *testing.T) {
 		return h.Stop(t.Context())
 	}
 	s.put("a", 0, 0, 1000)
-	expect.NoError(t, interrupt(strict))
-	expect.NoError(t, interrupt(untilCaughtUp))
-	expect.Error(t, interrupt(untilCaughtUp, strict), "before it had caught up")
+	expect.NoError(t, interrupt())
+	expect.NoError(t, interrupt(untilCaughtUp, lenient))
+	expect.Error(t, interrupt(untilCaughtUp), "before it had caught up")
 	expect.NoError(t, limit.Set(1e6))
-	s.run(build, strict)
+	s.run(build)
 	s.want(below(1000))
-	s.wantWarnings(1)
+	s.wantWarnings(0)
 }
 
 func TestScheduledRunReadsARecreatedTopicOfAPattern(t *testing.T) {

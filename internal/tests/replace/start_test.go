@@ -29,7 +29,6 @@ import (
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/table"
 )
 
 // The records of these tests are numbers. old precedes the start of a job, and probe shows that the job is reading.
@@ -370,27 +369,4 @@ func TestPatternOnAnotherClusterWarns(t *testing.T) {
 	mirror.start = kafka.Committed("g")
 	run(mirror, "mirror", 0, []int{3}, runner.WithOption("execution.state-recovery.path", before[0]),
 		runner.WithRewind(), runner.WithOption("execution.state-recovery.ignore-unclaimed-state", "true"))
-}
-
-func TestRereadingWithoutCheckpointsWarns(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, kafkatest.Start(t).Addr())
-	run := func(warnings int, in input, opts ...runner.Option) {
-		t.Helper()
-		j := newCopier(t).start(in, opts...)
-		j.awaitReading(c)
-		j.stop()
-		j.wantLog("reads all records again at each start", warnings)
-	}
-	run(1, from("in", c.source()))
-	run(0, from("in", c.source()), checkpointsIn(c.dir))
-	run(0, from("in", c.source(kafka.Until(kafka.Specific(map[string]map[int32]int64{c.In: {0: 1 << 30, 1: 0}})))))
-	run(0, func(j *stream.Job) stream.Stream[int] {
-		in := stream.From(j, "in", c.source())
-		stream.To(table.Changes(table.Latest(stream.KeyBy(in, func(n int) int { return n }), "rows"), "changes"),
-			"rows-out", collect.New[table.Change[int, int]]())
-		return in
-	})
-	c.start = kafka.Latest()
-	run(0, from("in", c.source()))
 }

@@ -144,7 +144,7 @@ func (e *enumerator) begin() error {
 	case dry && (!continues || !e.log.At.Loaded):
 		return client.Fatalf("a dry run changes nothing in the database, so it needs a checkpoint of a job that has finished its initial load; it then reads a temporary copy of that job's replication slot")
 	case hasSlot && e.temporary && !dry:
-		return client.Fatalf("replication slot %s advances only with checkpoints, so the server would keep its log forever; set --checkpoint-interval", e.log.Origin.Slot)
+		return client.Fatalf("replication slot %s advances only with checkpoints, so the server would keep its log forever; set --checkpoint-dir, and do not set --checkpoint-interval to 0", e.log.Origin.Slot)
 	case !continues:
 		e.newSnapshot(number)
 		return nil
