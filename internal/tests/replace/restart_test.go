@@ -115,7 +115,7 @@ func TestRestartAtLatestWarnsThatItRepeatsItsInput(t *testing.T) {
 			t.Errorf("the output is %v, want a repetition and no loss", got)
 		}
 		j.wantLog(repeats, 1)
-		j.log.want(t, "--checkpoint-interval", "execution.restart-resolves-start=true")
+		j.log.want(t, "--checkpoint-dir", "execution.restart-resolves-start=true")
 	})
 }
 
