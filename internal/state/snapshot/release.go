@@ -9,7 +9,7 @@ import (
 
 // Release is the number that this version of Weir has, or will have, in the list of releases, counted from 1. A test
 // compares it with scripts/releases.txt. Commits have no order that a binary could know, so snapshots record this number.
-const Release = 9
+const Release = 10
 
 // IsNewer reports whether a later release has written the snapshot. This release may still be able to restore it.
 func (m *Metadata) IsNewer() bool { return m.Release > Release }

@@ -47,6 +47,10 @@ func TestGoldenShapesOfTheEighthRelease(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-19700012", storedShapes)
 }
 
+func TestGoldenShapesOfTheNinthRelease(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-0e1bc81a", storedShapes)
+}
+
 func storedShapes(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 	const keys = 3
 	var script []jobtest.Item[int64]
