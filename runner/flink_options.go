@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/host/flink"
 	"github.com/weirstream/weir/internal/host/remote"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
 )
@@ -162,7 +161,6 @@ func (j *job) flinkWarnings() []string {
 		{config.HTTPAddress, noHTTP},
 		{config.StopTimeout, "a stop is limited by " + config.CheckpointTimeout},
 		{config.Failover, "every failure restarts the whole job"},
-		{jobcontext.RestartResolvesStartKey, "every restart without a checkpoint resolves the start positions again"},
 		{config.LogFormat, "the job's log is a part of Flink's, so only the messages of this command have this format"},
 	}
 	for _, key := range accessKeys {

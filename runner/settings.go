@@ -145,7 +145,6 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	g.CommitPace = j.text(config.CommitPace)
 	g.DiscardLabel = j.text(snapshot.DiscardEventTimeKey)
 	g.StateRequired = config.Get[bool](values, config.StateRequired) && !j.isDryRun()
-	g.RestartResolvesStart = config.Get[bool](values, jobcontext.RestartResolvesStartKey)
 	g.LocalCopyDir = j.text(config.LocalCopyDir)
 	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
@@ -188,9 +187,6 @@ func (j *job) warnings() []string {
 	if dir := j.text(config.CheckpointDir); j.graph.LocalCopyDir != "" && (dir == "" || dir == config.MemoryDir) {
 		out = append(out, fmt.Sprintf("%s has no effect without a directory or URL in %s",
 			config.LocalCopyDir, config.CheckpointDir))
-	}
-	if j.graph.RestartResolvesStart && j.checkpoints().Interval > 0 {
-		out = append(out, jobcontext.RestartResolvesStartKey+" has no effect with periodic checkpoints; remove it")
 	}
 	return append(out, replayWarnings(j.graph)...)
 }

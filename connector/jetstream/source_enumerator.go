@@ -25,17 +25,15 @@ type enumerator struct {
 	earlier *cursor
 	// startedOver is true if the restored positions do not apply; see startsOver.
 	startedOver bool
-	// unstored is true while the splits of a failed reader return with their first positions. restarting counts the
-	// unfinished calls of restartRegion by subtask.
-	unstored   bool
-	restarting map[int]int
+	// unstored is true while the splits of a failed reader return with their first positions.
+	unstored bool
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	e := &enumerator{ctx: ctx, config: c, start: c.start, restarting: map[int]int{}}
+	e := &enumerator{ctx: ctx, config: c, start: c.start}
 	e.startedOver = restored != nil && e.startsOver(&restored.stored)
 	if restored != nil && !e.startedOver {
 		e.state = restored.stored
@@ -187,7 +185,7 @@ func (e *enumerator) located(result any, err error) error {
 
 // AddReader gives a reader all its splits in one assignment, which may be empty.
 func (e *enumerator) AddReader(subtask int) error {
-	if len(e.added) > 0 || e.restarting[subtask] > 0 {
+	if len(e.added) > 0 {
 		return nil
 	}
 	var splits []Split
@@ -205,17 +203,15 @@ func (e *enumerator) AddReader(subtask int) error {
 	return e.ctx.NoMoreSplits(subtask)
 }
 
-func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
-	var filters []string
+func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
 	for _, s := range splits {
 		selected := s.stored.Stream == e.config.stream && hasFilter(e.config.filters, s.stored.Filter)
 		if selected || !e.startedOver {
 			e.state.Unassigned = append(e.state.Unassigned, s.stored)
-			filters = append(filters, s.stored.Filter)
 		}
 	}
 	if e.unstored {
-		e.restartRegion(filters, subtask)
+		e.warnOfRepeating()
 	}
 	return nil
 }

@@ -40,31 +40,6 @@ func (e *enumerator) warnOfRepeating() {
 	}
 }
 
-// restartRegion applies the job's rule to the splits of a failed reader, which have returned with their first
-// positions. The new reader gets no splits until that is done.
-func (e *enumerator) restartRegion(filters []string, subtask int) {
-	if jobcontext.From(e.ctx.Context()).RestartRule() != jobcontext.ResolveAgain {
-		e.warnOfRepeating()
-		return
-	}
-	e.restarting[subtask]++
-	slices.Sort(filters)
-	e.ctx.CallAsync(e.locate, func(result any, err error) error {
-		if err != nil {
-			return err
-		}
-		for i, c := range e.state.Unassigned {
-			if hasFilter(filters, c.Filter) {
-				renewed := result.(cursor)
-				renewed.Filter = c.Filter
-				e.state.Unassigned[i] = renewed
-			}
-		}
-		e.restarting[subtask]--
-		return e.AddReader(subtask)
-	}, 0, 0)
-}
-
 // startsOver reports whether the source discards its stored positions and applies its start position, and logs that.
 // Otherwise, another stream would be refused, and other filters would be read from the oldest message.
 func (e *enumerator) startsOver(was *enumeration) bool {

@@ -67,23 +67,10 @@ func TestRealRestartAtLatestWarnsThatItRepeatsItsInput(t *testing.T) {
 	run, log := startWith(t, source, nil, job)
 	f.Put("s.a", "1")
 	expect.NoError(t, run.FailReader(0))
-	log.await(t, "execution.restart-resolves-start=true")
+	log.await(t, jobcontext.RepeatedInputWarning)
 	run, log = startWith(t, source, nil, job)
-	log.await(t, "execution.restart-resolves-start=true")
+	log.await(t, jobcontext.RepeatedInputWarning)
 	wantValues(t, run.Values(), []string{"1"})
-}
-
-func TestRealRegionResolvesLatestAgainOnRequest(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	source := f.source(StartAt(Latest()))
-	run, _ := startWith(t, source, nil, jobcontext.SourceStart{OnRestart: jobcontext.ResolveAgain})
-	f.Put("s.a", "skipped")
-	expect.NoError(t, run.FailReader(0))
-	awaitCaughtUp(t, run, source)
-	f.Put("s.a", "new")
-	expect.NoError(t, run.Count(deadline(t), 1))
-	wantValues(t, run.Values(), []string{"new"})
 }
 
 func TestRealCorrectedSourceAppliesItsStartAfterOnlyAnEarlyCheckpoint(t *testing.T) {

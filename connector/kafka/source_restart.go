@@ -69,15 +69,12 @@ func (r resolver) committedOffsets(ctx context.Context, pos Position, parts []pa
 
 // restartOffsets returns the offsets to which the job's rule advances the splits in a restart. It omits the partitions
 // that return to their first offsets.
-func (d discoverer) restartOffsets(ctx context.Context, splits []Split) (offsets map[partition]int64, err error) {
-	r := resolver{d.adm, !d.config.readUncommitted}
-	switch d.rule {
-	case jobcontext.KeepStart:
-	case jobcontext.KeepStartOrCommitted:
-		offsets, err = r.committedOffsets(ctx, d.config.start, partitionsOf(splits))
-	case jobcontext.ResolveAgain:
-		offsets, err = r.resolve(ctx, d.config.start, partitionsOf(splits))
+func (d discoverer) restartOffsets(ctx context.Context, splits []Split) (map[partition]int64, error) {
+	if d.rule == jobcontext.KeepStart {
+		return nil, nil
 	}
+	r := resolver{d.adm, !d.config.readUncommitted}
+	offsets, err := r.committedOffsets(ctx, d.config.start, partitionsOf(splits))
 	if err != nil {
 		return nil, fmt.Errorf("resolve the start position (%s): %w", d.config.start, err)
 	}

@@ -9,7 +9,7 @@ import (
 type SourceStart struct {
 	// Resolved is the source's part of the memory of the run.
 	Resolved ResolvedStarts
-	// OnRestart is the job's rule for a restart without stored positions. With ResolveAgain, Resolved keeps nothing.
+	// OnRestart is the job's rule for a restart without stored positions.
 	OnRestart RestartRule
 	// NoProgress is true if the job has restored no snapshot, or has only ever taken early checkpoints. A source that no
 	// longer reads any of its stored inputs then applies its start position: its first deployment has named wrong ones.

@@ -59,12 +59,14 @@ func (s *Set) warnIgnored(variable, reason string) {
 func (s *Set) unusedOnCluster(variable string, o *Option, sinks []string) string {
 	switch {
 	case o == nil:
+		if key := removedKeyOf(variable); key != "" {
+			return "its key has been removed: " + removedKeys[key]
+		}
 		if near := nearest(variable, slices.Sorted(maps.Keys(s.variables))); near != "" {
 			return "this job has no such option; did you mean " + near + "?"
 		}
 		return "this job has no such option"
-	case strings.HasPrefix(o.Key, "http.") || slices.Contains([]string{MetricsAddress, LogFormat, StopTimeout, Failover}, o.Key),
-		o.Key == jobcontext.RestartResolvesStartKey: // A restart on Flink always resolves the start.
+	case strings.HasPrefix(o.Key, "http.") || slices.Contains([]string{MetricsAddress, LogFormat, StopTimeout, Failover}, o.Key):
 		return "the option has no effect on Flink"
 	case strings.HasPrefix(o.Key, "restart-strategy.") || o.Key == Parallelism || o.Key == RuntimeMode || o.Key == ShareVertices,
 		o.Template == BadRecordsDir && !s.IsSet(o.Key): // The directory adds a sink to the plan.

@@ -58,9 +58,12 @@ func inNamespace(namespaces []string, key string) bool {
 	})
 }
 
-// isClusterKey reports whether a key is for a Flink cluster, and neither an option nor a
-// likely misspelling of one.
+// isClusterKey reports whether a key is for a Flink cluster, and neither an option, a
+// likely misspelling of one, nor a removed key.
 func (s *Set) isClusterKey(key string) bool {
+	if _, removed := removedKeys[key]; removed {
+		return false
+	}
 	const misspelled = 2 // edits
 	return inClusterNamespace(key) && !slices.ContainsFunc(s.names, func(name string) bool {
 		return inClusterNamespace(name) && editDistance(key, name) <= misspelled

@@ -26,8 +26,8 @@ type Option struct {
 	// FlagYields is true if a flag of the job with the same name replaces the option's flag. Each flag
 	// that is added after a release needs it, because jobs may use its name.
 	FlagYields bool
-	// VariableYields is true if an unknown variable that resembles the option's causes only a warning. Each option
-	// that is added after a release needs it, because jobs may have such a variable of their own.
+	// VariableYields is true if an unknown variable that resembles the option's causes only a warning, because
+	// the variable may be the job's own.
 	VariableYields bool
 	// Protects is true if the HTTP server is less protected without the option. An empty variable is
 	// then an error and does not count as unset; see Set.CheckHTTP.

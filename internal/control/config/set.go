@@ -75,7 +75,7 @@ type Entry struct {
 	Where string
 }
 
-// Apply sets the options of one layer. Its error lists the unknown keys and invalid values, up to
+// Apply sets the options of one layer. Its error lists the unknown or removed keys and invalid values, up to
 // 20 of them. Within a layer, a current key takes precedence over a deprecated key.
 func (s *Set) Apply(l Layer, entries []Entry) error {
 	var errs []error
@@ -157,6 +157,9 @@ func (e *UnknownKey) Error() string {
 }
 
 func (s *Set) unknown(origin Origin, key string) error {
+	if err := removedKeyError(origin, key); err != nil {
+		return err
+	}
 	if matches, err := s.unknownID(origin, key, func(key string) string { return key }); matches {
 		return err
 	}
@@ -169,7 +172,7 @@ func (s *Set) unknown(origin Origin, key string) error {
 // Environ applies the variables in environ ("NAME=value") that begin with WEIR_. An unknown
 // variable that resembles an option is an error, except with Option.VariableYields. Other unknown
 // variables may belong to another program, so they only cause a warning. Variables with empty values
-// are ignored, except by CheckHTTP.
+// are ignored, except by CheckHTTP. The variable of a removed key is an error.
 func (s *Set) Environ(environ []string) error {
 	var entries []Entry
 	var errs []error
@@ -186,6 +189,10 @@ func (s *Set) Environ(environ []string) error {
 		if o != nil {
 			entries = append(entries, Entry{Key: spelling(o, name), Text: text, Where: name})
 			errs = append(errs, s.checkVariable(o))
+			continue
+		}
+		if key := removedKeyOf(name); key != "" {
+			errs = append(errs, removedKeyError(Origin{Environment, name}, key))
 			continue
 		}
 		if matches, err := s.unknownID(Origin{Environment, name}, name, Env); matches {

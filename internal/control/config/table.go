@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/settings"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -221,10 +220,6 @@ var options = append([]*Option{
 		Help: "Restart strategy to apply when the job fails."},
 	{Key: Failover, Kind: choice(FailoverRegion, FailoverFull), Default: FailoverRegion,
 		Help: "Which subtasks restart after a failure. region restarts the subtasks that exchange records with the failed subtask, or the whole job if they include an exactly-once sink. full always restarts the whole job."},
-	{Key: jobcontext.RestartResolvesStartKey, VariableYields: true, Kind: boolean(), Default: "false",
-		Help: "In a job without periodic checkpoints, let a restart resolve the start position of each Kafka and " +
-			"JetStream source again. A source that starts at Latest then skips the records that it has not processed, " +
-			"instead of repeating all records since the job started."},
 	{Key: FixedAttempts, Kind: attempts(0), Default: "1", Help: "Number of restarts before the job fails permanently."},
 	{Key: FixedDelay, Kind: duration(0), Default: "1 s", Help: "Delay before each restart."},
 	{Key: RateMax, Kind: integer(1, math.MaxInt32), Default: "1", Help: "Maximum number of failures per interval after which the job still restarts."},

@@ -22,14 +22,9 @@ func (m *Master) CheckStart(ctx context.Context) error {
 
 // sourceStart returns what the enumerator of a source needs in order to begin without stored positions.
 func (m *Master) sourceStart(source *graph.Node, config Source) jobcontext.SourceStart {
-	rule := m.restartRule()
-	var resolved jobcontext.ResolvedStarts
-	if rule != jobcontext.ResolveAgain {
-		resolved = m.cfg.ResolvedStarts.Within(source.ID)
-	}
 	return jobcontext.SourceStart{
-		Resolved:   resolved,
-		OnRestart:  rule,
+		Resolved:   m.cfg.ResolvedStarts.Within(source.ID),
+		OnRestart:  m.restartRule(),
 		NoProgress: !m.attempt.Restored.HasProgress(),
 		EmptyStart: m.attempt.UnrequestedEmptyState(),
 		CheckpointStart: func() {
@@ -44,11 +39,8 @@ func (m *Master) sourceStart(source *graph.Node, config Source) jobcontext.Sourc
 // restartRule returns where the sources begin after a restart without stored positions. It depends on the interval and
 // not on the directory, because only periodic checkpoints bound what a restart repeats.
 func (m *Master) restartRule() jobcontext.RestartRule {
-	switch {
-	case m.cfg.Checkpoint.Interval > 0:
+	if m.cfg.Checkpoint.Interval > 0 {
 		return jobcontext.KeepStart
-	case m.cfg.Graph.RestartResolvesStart:
-		return jobcontext.ResolveAgain
 	}
 	return jobcontext.KeepStartOrCommitted
 }

@@ -34,8 +34,6 @@ type Settings struct {
 	DiscardLabel string
 	// StateRequired is as in recovery.StartOptions.
 	StateRequired bool
-	// RestartResolvesStart selects jobcontext.ResolveAgain for a job without periodic checkpoints.
-	RestartResolvesStart bool
 	// CommitPace is as in coord.Config.
 	CommitPace string
 	// LocalCopyDir is the directory in which each process keeps a copy of the newest checkpoint, or empty.

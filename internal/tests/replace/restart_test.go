@@ -19,8 +19,6 @@ import (
 
 const repeats = "this restart repeats the source's input"
 
-var resolvesStart = runner.WithOption("execution.restart-resolves-start", "true")
-
 // restarts runs a test with each way in which a Kafka source can restart. in reads from the position start.
 func restarts(t *testing.T, start kafka.Position, test func(*testing.T, *cluster, input, ...runner.Option)) {
 	for _, name := range []string{"job", "region", "hybrid", "hybrid region"} {
@@ -115,41 +113,15 @@ func TestRestartAtLatestWarnsThatItRepeatsItsInput(t *testing.T) {
 			t.Errorf("the output is %v, want a repetition and no loss", got)
 		}
 		j.wantLog(repeats, 1)
-		j.log.want(t, "--checkpoint-dir", "execution.restart-resolves-start=true")
+		j.log.want(t, "--checkpoint-dir")
 	})
 }
 
-// The record 99 would pass at the second try, so its absence shows that a record which always fails is passed too.
-func TestRestartAtLatestRepeatsNothingAndPassesABadRecordOnRequest(t *testing.T) {
-	t.Parallel()
-	restarts(t, kafka.Latest(), func(t *testing.T, c *cluster, in input, opts ...runner.Option) {
-		j := newCopier(t).start(in, append(opts, resolvesStart)...)
-		j.fail(c, 1, 2)
-		if got := j.finish(c); !slices.Equal(got, []int{1, 2}) {
-			t.Errorf("the output is %v, want only the records before the failure", got)
-		}
-		j.wantLog(repeats, 0)
-	})
-}
-
-func TestRestartKeyHasNoEffectWithPeriodicCheckpoints(t *testing.T) {
+func TestRegionResumesFromARequestedCheckpoint(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, kafkatest.Start(t).Addr())
 	c.start = kafka.Latest()
-	j := newCopier(t).start(from("in", c.source()), append(rarely(), checkpointsIn(c.dir), resolvesStart)...)
-	j.fail(c, 1)
-	if got := j.finish(c); !slices.Contains(got, 99) {
-		t.Errorf("the output %v lacks the record that has failed", got)
-	}
-	j.wantLog("execution.restart-resolves-start has no effect", 1)
-	j.wantLog(repeats, 0)
-}
-
-func TestRegionResumesFromARequestedCheckpointDespiteTheRestartKey(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, kafkatest.Start(t).Addr())
-	c.start = kafka.Latest()
-	j := newCopier(t).start(from("in", c.source()), checkpointsIn(c.dir), resolvesStart)
+	j := newCopier(t).start(from("in", c.source()), checkpointsIn(c.dir))
 	j.awaitReading(c)
 	_, err := j.Checkpoint(t.Context())
 	expect.NoError(t, err)

@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/control/config"
-	"github.com/weirstream/weir/internal/testutil/released"
+	"github.com/weirstream/weir/internal/testutil/goldenlist"
 )
 
-// TestReleasedKeys enforces the promise of docs/operate/upgrading.md for configuration keys,
-// their environment variables, their values and their defaults.
-func TestReleasedKeys(t *testing.T) {
-	for _, line := range released.Lines(t, "keys.txt") {
+// TestListedKeys checks the configuration keys, their environment variables, their values and their defaults.
+func TestListedKeys(t *testing.T) {
+	for _, line := range goldenlist.Lines(t, "keys.txt") {
 		setting, effect, _ := strings.Cut(line, "->")
 		key, value, _ := strings.Cut(strings.TrimSpace(setting), "=")
 		wantKey, want, _ := strings.Cut(strings.TrimSpace(effect), "=")

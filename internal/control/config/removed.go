@@ -1,0 +1,29 @@
+package config
+
+import "fmt"
+
+// removedKeys maps each key that a release had and this version lacks to the step that replaces it. Setting such a key
+// is an error: if it were ignored, the job would silently behave in another way than its operator has chosen.
+var removedKeys = map[string]string{
+	"execution.restart-resolves-start": "delete it; a restart skips no records, so enable checkpoints " +
+		"with --checkpoint-dir if it should resume where the job was instead of repeating its input",
+}
+
+// removedKeyError returns the error for setting a removed key, or nil if key was never removed.
+func removedKeyError(origin Origin, key string) error {
+	step, removed := removedKeys[key]
+	if !removed {
+		return nil
+	}
+	return fmt.Errorf("%s: the key %s has been removed: %s", origin, key, step)
+}
+
+// removedKeyOf returns the removed key for which a variable stands, or "".
+func removedKeyOf(variable string) string {
+	for key := range removedKeys {
+		if Env(key) == variable {
+			return key
+		}
+	}
+	return ""
+}
