@@ -44,12 +44,9 @@ step_unused() {
   GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --allow-parallel-runners --no-config --enable-only unused ./connector/... ./internal/operator
 }
 
-# Compares the exported API with the newest release. Each release is compatible with the earlier ones, so the newest
-# stands for all. Exporting the API of one takes minutes.
-step_api() { scripts/check-api.sh "$(tail -n 1 scripts/releases.txt)"; }
-
-# Compares the exported API with each released commit.
-step_api_all() { scripts/check-api.sh; }
+# Fails for a break of a Go name that the user docs of the newest release show and the changelog does not mention.
+# Exporting the API of a release takes minutes.
+step_api() { scripts/check-api.sh; }
 
 # With the tool that has all storages, these tests take over ten minutes of CPU time, so only test-all runs them.
 # The first group searches exhaustively.

@@ -25,7 +25,7 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/internal/testutil/released"
+	"github.com/weirstream/weir/internal/testutil/goldenlist"
 )
 
 const testToken = "open-sesame-0123456789"
@@ -87,7 +87,7 @@ var probeRoutes = []string{"GET /healthz", "GET /readyz", "GET /metrics"}
 
 func TestEveryRouteNeedsTheToken(t *testing.T) {
 	public := append([]string{"GET /{$}", "GET /assets/"}, probeRoutes...)
-	routes := append(released.Lines(t, "routes.txt"), public...)
+	routes := append(goldenlist.Lines(t, "routes.txt"), public...)
 	serving(t, "", []string{"WEIR_HTTP_TOKEN=" + testToken}, func(e discovery.Entry) {
 		fill := strings.NewReplacer("{job}", e.ID, "{trigger}", e.ID, "{$}", "")
 		for _, route := range routes {
@@ -208,7 +208,7 @@ func TestExposedWithoutToken(t *testing.T) {
 }
 
 func TestMetricsAddressServesNothingElse(t *testing.T) {
-	routes := append(released.Lines(t, "routes.txt"), "GET /")
+	routes := append(goldenlist.Lines(t, "routes.txt"), "GET /")
 	for _, control := range []string{"off", "0"} {
 		var x *execution
 		options := collectOptions([]Option{

@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/internal/testutil/released"
+	"github.com/weirstream/weir/internal/testutil/goldenlist"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -203,7 +203,7 @@ func TestAWarmStandbyTakesOverFromItsCopy(t *testing.T) {
 		answers("/readyz?compatible=true", 200, "standing by")
 		answers("/readyz", 503, "standing by")
 		answers("/metrics", 200, `weir_standby_lag_bytes{job="job",weir_job="job"} 0`)
-		for _, line := range released.Lines(j.T, "standby-metrics.txt") {
+		for _, line := range goldenlist.Lines(j.T, "standby-metrics.txt") {
 			if !slices.ContainsFunc(seriesOf(j.T, registry), func(s []string) bool { return matches(s, strings.Fields(line)) }) {
 				j.Errorf("the standby does not export %s", line)
 			}

@@ -6,12 +6,12 @@
 //   - foldertest: the folders of the file sink on a storage that escapes names.
 //   - golden: checked-in snapshots.
 //   - goldenjob: jobs that resume from checked-in savepoints.
+//   - goldenlist: the golden lists of flags, keys, metrics and routes.
 //   - jobtest: whole jobs in tests.
 //   - jointest: models of the joins in event time.
 //   - natstest: real NATS servers.
 //   - patterntest: random patterns, their model, and a harness for a pattern.
 //   - prototest: Protobuf messages without generated code.
-//   - released: the lists of released names.
 //   - script: data-driven tests.
 //   - sections: the sections of a store as the values of a restore, and the reverse.
 //   - storagetest: the acceptance suite of storages, and a storage that fails on demand.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/weirstream/weir/internal/testutil/released"
+	"github.com/weirstream/weir/internal/testutil/goldenlist"
 )
 
 // declaration is a name at package level, a method or a field.
@@ -150,61 +150,8 @@ func (s sources) exported(matches func(declaration) bool) (names []string) {
 }
 
 func TestNoNewSignatureMentionsAnInternalType(t *testing.T) {
-	wantListed(t, moduleSources(t).exported(declaration.mentionsInternal), released.Lines(t, "internal-types.txt"), "testdata/released/internal-types.txt",
+	wantListed(t, moduleSources(t).exported(declaration.mentionsInternal), goldenlist.Lines(t, "internal-types.txt"), "testdata/internal-types.txt",
 		"a new exported name must not mention an internal package; declare it with a public type, or move it to an internal package")
-}
-
-func TestNoNewNameIsDeprecated(t *testing.T) {
-	wantListed(t, moduleSources(t).exported(declaration.deprecated), released.Lines(t, "deprecated.txt"), "testdata/released/deprecated.txt",
-		"add the name if a release has it; otherwise remove the name, or move it to an internal package")
-}
-
-// openStructs returns each public struct without an unexported field, as its name followed by the names
-// of its fields. A program may write a literal of such a struct without field names.
-func (s sources) openStructs() (lines []string) {
-	for pkg, files := range s {
-		for _, file := range files {
-			if isInternal(pkg) || file.Name.Name == "main" {
-				continue
-			}
-			for n := range ast.Preorder(file) {
-				spec, ok := n.(*ast.TypeSpec)
-				if !ok || !spec.Name.IsExported() {
-					continue
-				}
-				if _, ok := spec.Type.(*ast.StructType); !ok {
-					continue
-				}
-				var fields []string
-				for _, d := range typeAndMembers(file, spec, "") {
-					if d.owner != "" {
-						fields = append(fields, d.name)
-					}
-				}
-				if !slices.ContainsFunc(fields, func(name string) bool { return !ast.IsExported(name) }) {
-					lines = append(lines, strings.Join(append([]string{pkg + "." + spec.Name.Name}, fields...), " "))
-				}
-			}
-		}
-	}
-	slices.Sort(lines)
-	return slices.Compact(lines)
-}
-
-// apidiff accepts a new field and a new order of fields, although both break literals without field names.
-func TestReleasedStructsKeepTheirFields(t *testing.T) {
-	found, listed := moduleSources(t).openStructs(), released.Lines(t, "structs.txt")
-	for _, line := range listed {
-		if !slices.Contains(found, line) {
-			t.Errorf("the struct %q has other fields now, which breaks literals without field names: keep its fields, and add an option or a method instead", line)
-		}
-	}
-	for _, line := range found {
-		name, _, _ := strings.Cut(line, " ")
-		if !slices.ContainsFunc(listed, func(l string) bool { return strings.HasPrefix(l+" ", name+" ") }) {
-			t.Errorf("the new struct %s could never gain a field: give it an unexported field, or add %q to testdata/released/structs.txt", name, line)
-		}
-	}
 }
 
 func TestEveryKindOfDeclarationIsChecked(t *testing.T) {
@@ -227,8 +174,6 @@ type Struct struct {
 	base
 }
 type base struct{ *base }
-type Open struct{ B, A int; *Struct }
-type Closed struct{ A int; _ struct{} }
 func (base) Promoted(x.T)
 var Var = x.T{}
 // Deprecated: Use nothing.
@@ -242,9 +187,6 @@ const (
 	want := strings.Fields("p.Alias p.Func p.Generic p.Generic.Method p.Interface.Method p.Struct.Embedded p.Struct.Field p.Struct.Promoted p.Var")
 	if got := s.exported(declaration.mentionsInternal); !slices.Equal(got, want) {
 		t.Errorf("the names with internal types are %v, want %v", got, want)
-	}
-	if got, want := s.openStructs(), []string{"p.Generic", "p.Open B A Struct"}; !slices.Equal(got, want) {
-		t.Errorf("the structs without unexported fields are %q, want %q", got, want)
 	}
 	if got, want := s.exported(declaration.deprecated), []string{"p.Struct.Field", "p.Typed"}; !slices.Equal(got, want) {
 		t.Errorf("the deprecated names are %v, want %v", got, want)

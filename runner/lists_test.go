@@ -1,7 +1,6 @@
 package runner
 
-// The tests in this file enforce the promise of docs/operate/upgrading.md for the flags, routes
-// and metrics of a job.
+// The tests in this file compare the flags, routes and metrics of a job with their golden lists.
 
 import (
 	"context"
@@ -21,7 +20,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/server"
-	"github.com/weirstream/weir/internal/testutil/released"
+	"github.com/weirstream/weir/internal/testutil/goldenlist"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -29,8 +28,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-func TestReleasedFlags(t *testing.T) {
-	for _, line := range released.Lines(t, "flags.txt") {
+func TestListedFlags(t *testing.T) {
+	for _, line := range goldenlist.Lines(t, "flags.txt") {
 		call, key, _ := strings.Cut(line, " -> ")
 		words := strings.Fields(call)
 		for command := range strings.SplitSeq(words[0], ",") {
@@ -64,12 +63,12 @@ func TestReleasedFlags(t *testing.T) {
 	}
 }
 
-func TestReleasedRoutes(t *testing.T) {
+func TestListedRoutes(t *testing.T) {
 	mux := handler(func() counts { return counts{Phase: observe.Running} }, func() []embedded.Problem { return nil }, prometheus.NewRegistry())
 	rest := server.New(server.Config{})
 	defer rest.Close()
 	rest.Register(mux)
-	for _, line := range released.Lines(t, "routes.txt") {
+	for _, line := range goldenlist.Lines(t, "routes.txt") {
 		method, path, _ := strings.Cut(line, " ")
 		// The pattern is compared because /jobs/{job} would also match /jobs/overview.
 		if _, pattern := mux.Handler(httptest.NewRequest(method, path, nil)); pattern != line {
@@ -98,9 +97,9 @@ func (instrumentedFunction) Open(r *stream.Runtime) error {
 
 func (instrumentedFunction) Process(*stream.Ctx[stream.NoKey, int64], int64) error { return nil }
 
-func TestReleasedMetrics(t *testing.T) {
+func TestListedMetrics(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	missing := released.Lines(t, "metrics.txt")
+	missing := goldenlist.Lines(t, "metrics.txt")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	// Some series exist only while the job runs, so a function of the job gathers them.
@@ -114,7 +113,7 @@ func TestReleasedMetrics(t *testing.T) {
 		}
 		return n
 	}
-	err := Run(ctx, "released", func(j *stream.Job) {
+	err := Run(ctx, "listed", func(j *stream.Job) {
 		source := instrumentedSource{datagen.Source(-1, func(i int64) int64 { return i }, datagen.Rate(1000))}
 		numbers := stream.From(j, "numbers", source, watermark.Monotonous(time.UnixMilli))
 		table.Serve(table.Latest(stream.KeyBy(numbers, func(n int64) int64 { return n % 2 }), "rows"), "view", nil)
@@ -146,8 +145,8 @@ func seriesOf(t *testing.T, g prometheus.Gatherer) (series [][]string) {
 	return series
 }
 
-// matches reports whether a series has the form of a line, whose labels may omit the value. The
-// lines of the first release lack the label weir_job.
+// matches reports whether a series has the form of a line, whose labels may omit the value. A
+// line may also omit the label weir_job, which every series has.
 func matches(series, line []string) bool {
 	if !slices.Contains(line, "weir_job") {
 		series = slices.DeleteFunc(slices.Clone(series), func(word string) bool { return strings.HasPrefix(word, "weir_job=") })
@@ -157,7 +156,7 @@ func matches(series, line []string) bool {
 
 // The tests of each connector and operator check when its counters change. This test
 // catches a rename that updates those tests too.
-func TestReleasedMetricNames(t *testing.T) {
+func TestListedMetricNames(t *testing.T) {
 	var source strings.Builder
 	for _, root := range []string{"../connector", "../stream", "../internal"} {
 		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
@@ -172,7 +171,7 @@ func TestReleasedMetricNames(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range released.Lines(t, "metric-names.txt") {
+	for _, name := range goldenlist.Lines(t, "metric-names.txt") {
 		if !strings.Contains(source.String(), strconv.Quote(name)) {
 			t.Errorf("no connector or operator reports %q", name)
 		}

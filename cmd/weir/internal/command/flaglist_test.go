@@ -4,12 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/testutil/released"
+	"github.com/weirstream/weir/internal/testutil/goldenlist"
 )
 
-// TestReleasedFlags enforces the promise of docs/operate/upgrading.md for the weir command.
-func TestReleasedFlags(t *testing.T) {
-	for _, line := range released.Lines(t, "flags.txt") {
+func TestListedFlags(t *testing.T) {
+	for _, line := range goldenlist.Lines(t, "flags.txt") {
 		// Flags are parsed in order, so the help is printed only if all flags before it
 		// are valid. The command itself does not run.
 		r := weir(t, "", append(strings.Fields(line), "--help")...)
