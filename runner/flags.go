@@ -118,7 +118,7 @@ func (inv *invocation) flagSpecs() []flagSpec {
 		rows = append(inv.flinkFlagSpecs(), rows...)
 	}
 	return append(rows,
-		flagSpec{"rewind", "", "", "Allow --restore to use a snapshot that is older than committed output. That output is written again. The job rewinds to a given snapshot only once, so a supervisor can safely repeat the flags; use --rewind=2 to rewind to it a second time.", inv.declareOccurrence(&inv.rewind)},
+		flagSpec{"rewind", "", "", "Allow --restore to use a snapshot that is older than committed output. That output is written again. The job rewinds to a given snapshot only once, so a supervisor can safely repeat the flags. After a start without them they are refused; use --rewind=2 to rewind to it a second time.", inv.declareOccurrence(&inv.rewind)},
 		flagSpec{"fresh", "", "", "Start with empty state, ignoring earlier runs. Like --rewind, it applies only once until the job finishes; use --fresh=2 to start from scratch a second time.", inv.declareOccurrence(&inv.fresh)},
 		flagSpec{"standby", "", "", "If another process is running the job, wait until that process ends for any reason, then take over. Both processes need the same --checkpoint-dir, on a file system with locks or at a URL.", boolean(&inv.standby)},
 		flagSpec{"accept-loss", "", "ID", "Resume from the snapshot with this id even though some of its transactions are lost or have an unknown outcome. Their output is permanently missing. It also allows --restore to use this snapshot although a source has acknowledged later records, which are then lost. It applies only to that snapshot; the error that asks for this flag gives the id.",

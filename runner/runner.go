@@ -150,7 +150,7 @@ func WithRewind() Option { return WithRewindAgain(1) }
 
 // WithRewindAgain is like [WithRewind] for the nth rewind, counted from 1. The job rewinds to a
 // given snapshot only once for each n, so a supervisor can safely restart it with the same options.
-// Pass another n to rewind to that snapshot again.
+// After a start without them, the same n is refused. Pass another n to rewind to that snapshot again.
 func WithRewindAgain(n int) Option { return func(o *options) { o.rewind = n } }
 
 // WithFresh starts the job with empty state, ignoring earlier runs. It is equivalent to
@@ -158,8 +158,8 @@ func WithRewindAgain(n int) Option { return func(o *options) { o.rewind = n } }
 func WithFresh() Option { return WithFreshAgain(1) }
 
 // WithFreshAgain is like [WithFresh] for the nth fresh start, counted from 1. Until the job has
-// finished, it starts from scratch only once for each n. Pass another n to start from scratch
-// again.
+// finished, it starts from scratch only once for each n, so a supervisor can safely restart it with the
+// same options. After a start without them, the same n is refused. Pass another n to start from scratch again.
 func WithFreshAgain(n int) Option { return func(o *options) { o.fresh = n } }
 
 // WithStandby waits while another process is running the job, and takes over when that process ends

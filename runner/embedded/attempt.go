@@ -88,7 +88,7 @@ func (j *Job) startOptions(o Options, blobs storage.Blobs, after int64,
 		Blobs: blobs, RestorePath: o.RestorePath, OpenPath: openPath,
 		Claim: o.Claim, Rewind: o.Rewind, Fresh: o.Fresh, Nth: o.Nth, AcceptLoss: o.AcceptLoss,
 		After: after, Host: hostname(), PID: os.Getpid(), Process: j.process, Now: wallMillis, Logger: o.Logger,
-		ReadThrough: j.localCopy.Load().Reading,
+		ReadThrough: j.localCopy.Load().Reading, Standby: j.standbyOptions(),
 	}
 }
 

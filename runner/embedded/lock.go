@@ -27,14 +27,11 @@ type locker interface {
 	Holder(name string) (holder string, held bool, err error)
 }
 
-// checkStandby refuses a standby that has no lock or lease to wait for, or that would discard the
-// state of the other process.
+// checkStandby refuses a standby that has no lock or lease to wait for.
 func checkStandby(o Options) error {
 	switch {
 	case !o.Standby:
 		return nil
-	case o.Fresh:
-		return errors.New("a standby resumes from the checkpoints of the other process, which --fresh would discard: leave out --fresh or --standby")
 	case o.Storage != nil || o.Checkpoint.Dir == "" || o.Checkpoint.Dir == checkpoint.Memory:
 		return errors.New("a standby is not possible here: it waits for the process that uses the checkpoint directory, so both processes need the same --checkpoint-dir, on a file system with locks or at a URL")
 	}

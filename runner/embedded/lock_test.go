@@ -130,7 +130,7 @@ func TestStandbyPreconditions(t *testing.T) {
 		"none":         {Options{}, "not possible"},
 		"memory":       {Options{Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, "not possible"},
 		"own storage":  {Options{Checkpoint: dir, Storage: mem.New()}, "not possible"},
-		"from nothing": {Options{Checkpoint: dir, Fresh: true}, "--fresh"},
+		"from nothing": {Options{Checkpoint: dir, Fresh: true}, ""},
 	} {
 		test.o.Standby = true
 		err := checkStandby(test.o)

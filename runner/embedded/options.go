@@ -55,13 +55,12 @@ type Options struct {
 	// Fresh starts a new lineage from scratch.
 	Fresh bool
 	// Nth numbers a repeated Rewind or Fresh. 0 and 1 both mean the first. A request with the same
-	// number is applied only once, however often it is made.
+	// number is applied only once. Later starts with it resume, until a start has lacked it; then they are refused.
 	Nth int
 	// Standby makes Run wait while another process runs the job, and start when that process has
 	// ended for any reason. Without it Run fails in that situation, or fences the other process if the
-	// storage has no locks. It needs a checkpoint directory on a file system with locks or at a URL,
-	// and cannot be combined with Fresh. At a URL the standby waits for a lease, which expires seven
-	// seconds after its last renewal.
+	// storage has no locks. It needs a checkpoint directory on a file system with locks or at a URL.
+	// At a URL the standby waits for a lease, which expires seven seconds after its last renewal.
 	Standby bool
 	// AcceptLoss is the ID of a snapshot whose output may be abandoned if its transactions are
 	// lost. 0 accepts no loss.

@@ -33,6 +33,15 @@ func (j *Job) preview(ctx context.Context, blobs storage.Blobs) (*recovery.Outlo
 	return master.New(master.Config{Graph: j.graph, Plan: j.opts.planOptions(), Start: start}).Preview(ctx)
 }
 
+// standbyOptions returns recovery.StartOptions.Standby.
+func (j *Job) standbyOptions() *recovery.Standby {
+	if !j.opts.Standby {
+		return nil
+	}
+	check := j.check.Load()
+	return &recovery.Standby{Waited: check != nil, Since: check.FirstAttempt()}
+}
+
 // endStandby reports that the wait is over.
 func (j *Job) endStandby() {
 	j.log.Info("the process that ran the job has ended: starting")

@@ -7,8 +7,10 @@ import (
 	"log/slog"
 
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/ondisk"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Preview is recovery.Preview for this job, and also validates the job against the chosen snapshot as Recover would.
@@ -18,9 +20,14 @@ func (m *Master) Preview(ctx context.Context) (*recovery.Outlook, error) {
 	o.Job = m.cfg.Graph.Job
 	o.ExactlyOnceSinks = hasExactlyOnceSink(m.cfg.Graph)
 	o.Describer = newDescriber(m.cfg.Graph)
+	o.Reprocess = m.cfg.Graph.Reprocess
 	outlook, err := recovery.Preview(ctx, o)
 	if err != nil {
 		return nil, err
+	}
+	if outlook.Fresh {
+		// The times of an earlier run do not apply.
+		_, outlook.Refusal = reprocess.Resolve(m.cfg.Graph, snapshot.Reprocess{}, false, slog.New(slog.DiscardHandler))
 	}
 	if outlook.Snapshot == nil {
 		return outlook, nil

@@ -30,7 +30,8 @@
 //     newest attempt with a restored record wrote or descends from. All other snapshots
 //     are superseded, whatever their ids.
 //   - Recovery commits nothing before its restored record is in the ledger.
-//   - A request (-s, --rewind, --fresh) is applied once, so a supervisor may repeat it.
+//   - A request (-s, --rewind, --fresh) is applied once. A supervisor may repeat it, but after a start
+//     without it, the same request is refused.
 //
 // The explorer in the tests of package coord model-checks both packages together. It disables one of
 // the [Rules] at a time to show that each is needed.

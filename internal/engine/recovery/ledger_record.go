@@ -67,8 +67,11 @@ type Record struct {
 	Process string `json:"process,omitempty"`
 	Job     string `json:"job,omitempty"`
 
-	// Request holds the restore flags, in a claim and in the restored record that applies them.
+	// Request holds the restore flags of a claim. In a restored record, it holds the flags that the attempt applies or
+	// carries; see starter.carriedRequest.
 	Request *RestoreRequest `json:"request,omitempty"`
+	// Overridden is StartOptions.Overridden, in a restored record.
+	Overridden *RestoreRequest `json:"overridden,omitempty"`
 	// Reprocess holds the requested times in a claim, and the effective times in a restored record.
 	Reprocess snapshot.Reprocess `json:"reprocess,omitzero"`
 	// AcceptLoss is the snapshot id of --accept-loss in a claim, or 0.
@@ -106,6 +109,10 @@ type RestoreRequest struct {
 	// Nth is the N of --rewind=N and --fresh=N, or 0. Each request is applied only once; a
 	// different number makes it a new request.
 	Nth int `json:"time,omitempty"`
+	// Digest is the hexadecimal SHA-256 of the _metadata at Path, which has the checksums of all other files. It
+	// distinguishes the edits of a savepoint, which share its identity. It is empty in claims, if Path could not
+	// be read, and in records up to 0e1bc81a.
+	Digest string `json:"sha256,omitempty"`
 }
 
 // String returns the request as command-line flags, with secrets masked.

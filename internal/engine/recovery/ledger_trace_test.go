@@ -173,6 +173,9 @@ func (w *world) begin(name string, flags []string) bool {
 			switch key {
 			case "job":
 				o.Job = value
+			case "restarts": // the previous attempt of the same process
+				o.After = w.attempts[value].Number
+				o.Host = w.starts[value].Host
 			case "nth":
 				o.Nth = int(w.number(value))
 			}

@@ -20,7 +20,7 @@ func (s *starter) checkLedger(ctx context.Context) error {
 		return nil
 	case lost && s.req != (RestoreRequest{}):
 		return nil
-	case s.req.Fresh && h.appliedBy(s.req, nil) == 0:
+	case s.appliesFresh(h):
 		return nil // --fresh starts a new lineage
 	}
 	listed, err := ListJob(ctx, s.Blobs, s.Job)

@@ -13,6 +13,8 @@ import (
 type Outlook struct {
 	// Snapshot is the metadata of the snapshot that Start would choose, or nil.
 	Snapshot *snapshot.Metadata
+	// Fresh is true if Start would apply --fresh.
+	Fresh bool
 	// Refusal is why Start would fail even after a running attempt has stopped cleanly, or nil.
 	Refusal error
 	// Provisional is true if a later checkpoint of the same attempt can cause or end a refusal.
@@ -36,7 +38,7 @@ func Preview(ctx context.Context, o StartOptions) (*Outlook, error) {
 	if err != nil {
 		return nil, err
 	}
-	outlook := &Outlook{Attempt: s.view.claimed, ledger: s.ledger}
+	outlook := &Outlook{Attempt: s.view.claimed, Fresh: s.appliesFresh(s.view.history), ledger: s.ledger}
 	for _, f := range s.view.found {
 		outlook.NewestID = max(outlook.NewestID, f.ref.ID)
 	}
@@ -72,7 +74,10 @@ func (s *starter) predict(ctx context.Context, o *Outlook) error {
 		o.Snapshot = from.meta
 		o.Provisional = from.explicit // A later checkpoint can delete that snapshot, or make its restore a rollback.
 		return nil
-	case err == nil, errors.Is(err, ErrFinished), s.req.Fresh:
+	case errors.Is(err, errRepeated):
+		o.Refusal = err
+		return nil
+	case err == nil, errors.Is(err, ErrFinished), o.Fresh:
 		return nil
 	case !errors.Is(err, ErrRefused):
 		return err

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"context"
+	"crypto/sha256"
 	"fmt"
 	"path"
 	"strings"
@@ -10,46 +12,65 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// A restore request is applied only once. A supervisor restarts the job with the same flags, and
-// the job must not roll back each time, even if other requests were made manually in between. To
-// repeat a request on purpose, the user numbers it: --rewind=2.
+// A restore request is applied only once. To repeat a request on purpose, the user numbers it: --rewind=2.
+// This file identifies requests, and request_repeat.go handles a request that the job has already applied.
 
-// appliedBy returns the attempt that applied req, or 0 if no attempt did. names is the snapshot at
-// the request's path, or nil if it was not loaded. --fresh applies again once the job has finished
-// or was canceled.
+// NewRequest returns the request that the flags make. The arguments are as in StartOptions.
+func NewRequest(restorePath string, rewind, fresh bool, nth int) RestoreRequest {
+	req := RestoreRequest{Path: restorePath, Rewind: rewind, Fresh: fresh}
+	if nth > 1 && (rewind || fresh) {
+		req.Nth = nth
+	}
+	return req
+}
+
+// appliedBy returns the last attempt that applied req, or 0. names is the snapshot at the request's path, or nil
+// if it was not loaded.
 func (h *history) appliedBy(req RestoreRequest, names *Ref) (attempt int64) {
-	if outcome := h.final[h.running].Outcome; req.Fresh && (outcome == Finished || outcome == Canceled) {
-		return 0
-	}
-	return h.recordedBy(req, names)
-}
-
-// dropOwnFresh ignores --fresh if this process has already applied it. A cluster can restart a job
-// that has just finished, and the job must not publish its output again.
-func (s *starter) dropOwnFresh(h *history) {
-	if !s.req.Fresh || s.Process == "" || h.claims[h.running].Process != s.Process {
-		return
-	}
-	if attempt := h.recordedBy(s.req, nil); attempt != 0 {
-		s.Logger.Warn("ignoring --fresh, which this job has already applied; a higher number, as in --fresh=2, applies it again", "attempt", attempt)
-		s.req = RestoreRequest{}
-	}
-}
-
-// recordedBy returns the last attempt that recorded req as applied, or 0.
-func (h *history) recordedBy(req RestoreRequest, names *Ref) (attempt int64) {
 	for _, r := range h.restored {
-		if r.Explicit && r.Request != nil && r.Request.flags() == req.flags() && r.restoredFrom(req.Path, names) {
+		if r.Explicit && r.Request != nil && r.Request.flags() == req.flags() && r.restoredFrom(req, names) {
 			attempt = max(attempt, r.Attempt)
 		}
 	}
 	return attempt
 }
 
-// flags returns the request without its path.
+// flags returns the request without its snapshot.
 func (r RestoreRequest) flags() RestoreRequest {
 	r.Path = ""
+	r.Digest = ""
 	return r
+}
+
+// same reports whether two requests have the same flags, and name the same path or the same content.
+func (r RestoreRequest) same(other RestoreRequest) bool {
+	sameContent := r.Digest != "" && r.Digest == other.Digest
+	return r.flags() == other.flags() && (r.samePath(other) || sameContent)
+}
+
+func (r RestoreRequest) samePath(other RestoreRequest) bool {
+	return directoryOf(withoutSecrets(r.Path)) == directoryOf(withoutSecrets(other.Path))
+}
+
+// otherContent reports whether the snapshots of two requests are known to differ.
+func (r RestoreRequest) otherContent(other RestoreRequest) bool {
+	return r.Digest != "" && other.Digest != "" && r.Digest != other.Digest
+}
+
+// digestOf returns the RestoreRequest.Digest of the snapshot at a user-facing path.
+func (s *starter) digestOf(ctx context.Context, userPath string) (string, error) {
+	if s.OpenPath == nil {
+		return "", errNoOpenPath
+	}
+	blobs, dir, err := s.OpenPath(userPath)
+	if err != nil {
+		return "", err
+	}
+	data, err := blobs.Get(ctx, path.Join(snapshot.Dir(dir), snapshot.MetadataName))
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(data)), nil
 }
 
 // stored returns the request as the ledger records it. Its path is only shown and
@@ -70,11 +91,11 @@ func withoutSecrets(place string) string {
 	return place[:i] + redact.URL(place[i:])
 }
 
-// restoredFrom reports whether the request in a restored record named the same snapshot: by an
-// equivalent path, or because names is the snapshot that it restored.
-func (r Record) restoredFrom(place string, names *Ref) bool {
-	return directoryOf(withoutSecrets(r.Request.Path)) == directoryOf(withoutSecrets(place)) ||
-		names != nil && r.Snapshot != nil && r.Snapshot.Same(*names)
+// restoredFrom reports whether the request in a restored record named the same snapshot as req: by an
+// equivalent path, or because names is the snapshot that it restored, without other edits.
+func (r Record) restoredFrom(req RestoreRequest, names *Ref) bool {
+	sameIdentity := names != nil && r.Snapshot != nil && r.Snapshot.Same(*names)
+	return r.Request.same(req) || sameIdentity && !r.Request.otherContent(req)
 }
 
 func directoryOf(place string) string {
@@ -118,12 +139,6 @@ func (v *view) flagsFor(s *found) (flags, cost string, err error) {
 		return "", "", err
 	}
 	return v.restoreFlags(s, rewind), joinClauses(cost, v.acknowledgedLoss(s)), nil
-}
-
-// warnAlreadyApplied logs that an earlier attempt already applied the request.
-func (s *starter) warnAlreadyApplied(attempt int64, names *Ref) {
-	s.Logger.Warn("ignoring the restore flags and resuming normally: an earlier attempt already applied them, and they apply only once because a supervisor repeats them on every restart",
-		"flags", s.req.String(), "attempt", attempt, "to do it once more", s.view.unapplied(s.req, names).String())
 }
 
 // storedTimes returns the times of --start-at and --publish-from of the run that from continues.

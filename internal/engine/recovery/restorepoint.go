@@ -151,6 +151,7 @@ func (h *history) requestedBy(at *found) int64 {
 // has completed a snapshot since. The caller must not use it once this attempt has completed a
 // snapshot. A nil or fenced err is returned unchanged.
 func (a *Attempt) WithRestorePoint(err error) error {
+	err = a.starter.withRepeatHint(err)
 	if err == nil || a.previous == nil || fenced(err) {
 		return err
 	}

@@ -24,6 +24,8 @@ var errIncomplete = errors.New("incomplete snapshot")
 // errReplaced means that a snapshot's path now holds a different snapshot.
 var errReplaced = errors.New("the path now holds a different snapshot")
 
+var errNoOpenPath = errors.New("snapshots outside the job's storage cannot be opened here")
+
 // missing reports whether err means that no snapshot exists at a path.
 func missing(err error) bool {
 	return errors.Is(err, snapshot.ErrNotSnapshot) && errors.Is(err, storage.ErrNotFound)
@@ -256,7 +258,7 @@ func (s *starter) verifyForRestore(ctx context.Context, o origin) error {
 // its committables were never checked.
 func (s *starter) loadExternal(ctx context.Context, userPath string, named *Ref) (origin, error) {
 	if s.OpenPath == nil {
-		return origin{}, errors.New("snapshots outside the job's storage cannot be opened here")
+		return origin{}, errNoOpenPath
 	}
 	blobs, dir, err := s.OpenPath(userPath)
 	if err != nil {

@@ -35,7 +35,7 @@ func TestRequestWithSecretMatchesOldAndNewRecords(t *testing.T) {
 		old := RestoreRequest{Path: place}
 		for _, recorded := range []*RestoreRequest{&old, old.stored()} {
 			r := Record{Request: recorded}
-			if !r.restoredFrom(place, nil) || r.restoredFrom(strings.Replace(place, "/sp", "/other", 1), nil) {
+			if !r.restoredFrom(RestoreRequest{Path: place}, nil) || r.restoredFrom(RestoreRequest{Path: strings.Replace(place, "/sp", "/other", 1)}, nil) {
 				t.Errorf("the record of %s does not match exactly its own request", recorded.Path)
 			}
 			if strings.Contains(recorded.String(), "SECRET") {

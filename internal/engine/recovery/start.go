@@ -24,10 +24,7 @@ func Start(ctx context.Context, o StartOptions) (*Attempt, error) {
 }
 
 func newStarter(o StartOptions) (*starter, error) {
-	req := RestoreRequest{Path: o.RestorePath, Rewind: o.Rewind, Fresh: o.Fresh}
-	if o.Nth > 1 && (o.Rewind || o.Fresh) {
-		req.Nth = o.Nth
-	}
+	req := NewRequest(o.RestorePath, o.Rewind, o.Fresh, o.Nth)
 	switch {
 	case req.Rewind && req.Path == "":
 		return nil, refuse("--rewind needs a snapshot to roll back to: add -s PATH")
@@ -52,6 +49,8 @@ type starter struct {
 	ledger *ledger
 	claim  Record
 	view   *view
+	// repeats is the attempt that has applied req, if this attempt resumes instead of applying it. Otherwise it is 0.
+	repeats int64
 	// ledgerRefused is set by Inspect if the ledger causes a refusal that -s cannot override.
 	ledgerRefused bool
 	// formerNames are the other job names under which the directory was written.
@@ -67,7 +66,7 @@ func (s *starter) run(ctx context.Context) (a *Attempt, err error) {
 	if err = s.begin(ctx); err == nil {
 		a, err = s.end(ctx)
 	}
-	err = s.ledger.wrapIfFenced(ctx, s.claim.Attempt, err)
+	err = s.withRepeatHint(s.ledger.wrapIfFenced(ctx, s.claim.Attempt, err))
 	s.recordRefusal(ctx, err)
 	return a, err
 }
@@ -126,10 +125,10 @@ func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	}
 	restored := Record{
 		Version: RecordVersion, Kind: RestoredRecord, Attempt: a.Number, Time: s.Now(), Explicit: from.explicit, Reprocess: a.Reprocess,
-		FirstUnlisted: s.view.firstUnlisted(),
+		FirstUnlisted: s.view.firstUnlisted(), Request: s.carriedRequest(from),
 	}
-	if s.req != (RestoreRequest{}) {
-		restored.Request = s.req.stored()
+	if s.Overridden != nil {
+		restored.Overridden = s.Overridden.stored()
 	}
 	if from.found != nil {
 		restored.Snapshot = &from.ref

@@ -31,7 +31,6 @@ func (s *starter) newClaim(h *history) (Record, error) {
 		return Record{}, refuse("the cluster restores a checkpoint of attempt %d, but the ledger in %s has no such attempt. "+
 			"Use the checkpoint directory of that attempt, or choose the state with -s PATH or --fresh", s.Expected.Attempt, s.Blobs)
 	}
-	s.dropOwnFresh(h)
 	r := Record{
 		Version: RecordVersion, Kind: ClaimRecord, Attempt: h.claimed + 1, Time: s.Now(),
 		Lineage: h.lineage(), Host: s.Host, PID: s.PID, Process: s.Process, Storage: storage.Identity(s.Blobs), Job: s.Job, AcceptLoss: s.AcceptLoss,
@@ -44,7 +43,7 @@ func (s *starter) newClaim(h *history) (Record, error) {
 	h.without = s.Without
 	_, moved := h.moved(r.Storage)
 	// Sinks name their transactions after the lineage. A copy of a directory must not abort those of the original.
-	if r.Lineage == "" || moved || s.req.Fresh && h.appliedBy(s.req, nil) == 0 {
+	if r.Lineage == "" || moved || s.appliesFresh(h) {
 		r.Lineage = s.NewLineage()
 	}
 	if s.req != (RestoreRequest{}) {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"log/slog"
+	"math"
 	"os"
 	"time"
 
@@ -41,6 +42,11 @@ type StartOptions struct {
 	// Nth is the N of --rewind=N and --fresh=N, which repeats a request that was already applied. 0
 	// and 1 both mean no number.
 	Nth int
+	// Overridden holds the user's flags if a cluster has replaced them with its own savepoint or checkpoint, and is
+	// otherwise nil. Start refuses them unless they are left over from an earlier start.
+	Overridden *RestoreRequest
+	// Standby is nil unless the process is one of several replicas that take over from each other.
+	Standby *Standby
 	// AcceptLoss is the id of a snapshot whose committables may be abandoned if they are lost or
 	// their outcome is unknown, or 0. RestorePath may name that snapshot although it lacks acknowledged
 	// records. It applies to no other snapshot, so a supervisor that repeats the flag accepts no new loss.
@@ -84,6 +90,18 @@ type StartOptions struct {
 	// unless it is 0. Only tests set it.
 	SummaryEvery int
 }
+
+// Standby describes a process that was started with --standby.
+type Standby struct {
+	// Waited is true if the process has waited for a leader.
+	Waited bool
+	// Since is the newest attempt when the process began to wait, or SinceUnknown. The flags of the process are
+	// older than all later attempts.
+	Since int64
+}
+
+// SinceUnknown is the Standby.Since of a process that has not read the ledger while it waited.
+const SinceUnknown = math.MaxInt64
 
 // BlobsFor returns the storage from which the snapshot m in the directory dir of Blobs is restored.
 func (o *StartOptions) BlobsFor(dir string, m *snapshot.Metadata) (storage.Blobs, download.Copy) {

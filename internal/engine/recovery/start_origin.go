@@ -33,17 +33,18 @@ func describeOrigin(from origin) string {
 // choose selects the snapshot to restore and loads it. A request applies only once. For example, a supervisor repeats
 // "run --fresh" after a crash, and the job must then resume instead of publishing all its output again.
 func (s *starter) choose(ctx context.Context) (origin, error) {
-	if s.req == (RestoreRequest{}) {
-		return s.resume(ctx)
+	if err := s.checkOverridden(ctx); err != nil {
+		return origin{}, err
 	}
-	if attempt := s.view.appliedBy(s.req, nil); attempt != 0 {
-		s.warnAlreadyApplied(attempt, nil)
+	switch {
+	case s.req.Path != "":
+		return s.chooseRequested(ctx)
+	case !s.req.Fresh:
 		return s.resume(ctx)
-	}
-	if s.req.Fresh {
+	case s.appliesFresh(s.view.history):
 		return s.startFresh(ctx)
 	}
-	return s.restoreRequested(ctx)
+	return s.repeat(ctx, s.view.appliedBy(s.req, nil), nil)
 }
 
 // resume loads the newest live candidate. It falls back to an older candidate only if the job has
@@ -115,19 +116,38 @@ func (s *starter) startFresh(ctx context.Context) (origin, error) {
 	return origin{explicit: true}, nil
 }
 
+// chooseRequested handles -s.
+func (s *starter) chooseRequested(ctx context.Context) (origin, error) {
+	// A snapshot that the job has restored may be deleted, so an error matters only for a new request.
+	digest, unread := s.digestOf(ctx, s.req.Path)
+	s.req.Digest = digest
+	applied := s.view.appliedBy(s.req, nil)
+	if applied == 0 || s.view.restored[applied].Request.otherContent(s.req) {
+		return s.restoreRequested(ctx)
+	}
+	if unread != nil && !errors.Is(unread, storage.ErrNotFound) {
+		s.Logger.Warn("the path of -s cannot be read, so it is assumed to hold the snapshot that the job has already restored", "error", unread)
+	}
+	return s.repeat(ctx, applied, nil)
+}
+
 // restoreRequested loads the snapshot that -s names.
 func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 	from, err := s.loadExternal(ctx, s.req.Path, nil)
 	if err == nil {
-		if attempt := s.view.appliedBy(s.req, &from.ref); attempt != 0 {
-			s.warnAlreadyApplied(attempt, &from.ref)
-			return s.resume(ctx)
+		applied := s.view.appliedBy(s.req, &from.ref)
+		replaced := applied != 0 && s.view.restored[applied].Request.otherContent(s.req)
+		if applied != 0 && !replaced {
+			return s.repeat(ctx, applied, &from.ref)
 		}
 		// Judging an old snapshot, or explaining a superseded one, takes the whole ledger.
 		if v := s.view; v.omits(from.ref) || v.wrote(from.ref) && !v.isLive(from.ref) {
 			if err := s.expandLedger(ctx); err != nil {
 				return origin{}, err
 			}
+		}
+		if replaced && len(s.view.rolledBackBy(from.found)) > 0 {
+			return origin{}, s.refuseRepeat(applied, &from.ref, "the path now holds another snapshot")
 		}
 		from, err = s.preferLocalCopy(ctx, from)
 	}

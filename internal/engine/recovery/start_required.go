@@ -26,7 +26,7 @@ func (s *starter) emptyOrigin() (origin, error) {
 func refuseNoState() error {
 	return fmt.Errorf("%w: %w, and %s is true. Check that the volume is mounted, and that the checkpoint "+
 		"directory and the job's name are those of the last run, or restore a snapshot with -s PATH. "+
-		"If the job is new, start it once with --fresh and without --standby, and then remove --fresh",
+		"If the job is new, start it once with --fresh, and then remove --fresh",
 		ErrRefused, errNoState, StateRequiredKey)
 }
 

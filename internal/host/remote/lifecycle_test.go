@@ -206,7 +206,7 @@ func TestStateMovesBetweenTheEmbeddedRunnerAndTheHost(t *testing.T) {
 	}
 }
 
-func TestTheClustersSavepointOverridesRestoreWithAWarning(t *testing.T) {
+func TestRestoreIsRefusedBesideTheClustersSavepoint(t *testing.T) {
 	f, in := newFixture(t), newFeed(1000).release(250)
 	f.countAndSum(in)
 	e := f.start()
@@ -214,15 +214,42 @@ func TestTheClustersSavepointOverridesRestoreWithAWarning(t *testing.T) {
 	f.must(e.Request(frame.Stop, savepointURL))
 	e.finish()
 
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	f.must(err)
-	defer log.Close()
-	f.job.Logger, f.job.Restore.Path = slog.New(slog.NewTextHandler(log, nil)), "save://bucket/other"
+	f.job.Restore.Path = "save://bucket/other"
 	f.host.JobID, f.host.Savepoint = "second", savepointURL
 	in.release(in.end)
+	f.start().wantFailure(true, "the job has -s save://bucket/other, but the cluster restores a savepoint", "remove them")
+	f.job.Restore.Path = ""
 	f.start().finish()
 	f.wantCountsAndSums(in.end)
-	if text, _ := os.ReadFile(log.Name()); !bytes.Contains(text, []byte("ignored=save://bucket/other savepoint="+savepointURL)) {
-		t.Errorf("the log does not name both savepoints:\n%s", text)
+}
+
+// The Kubernetes operator upgrades a job through savepoints, and keeps its arguments.
+func TestSecondFreshIsNotIgnored(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(250)
+	f.countAndSum(in)
+	deploy := func(id string, fresh bool) {
+		f.host.JobID, f.job.Restore.Fresh = id, fresh
+		e := f.start()
+		e.checkpoint()
+		f.host.Savepoint = filepath.Join(t.TempDir(), "stop-weir")
+		f.must(e.Request(frame.Stop, f.host.Savepoint))
+		e.finish()
+	}
+	deploy("first", true)
+	deploy("second", true)
+	deploy("third", true)
+	in.release(in.end / 2)
+	deploy("fourth", false)
+
+	f.host.JobID, f.job.Restore.Fresh = "fifth", true
+	f.start().wantFailure(true, "the cluster restores a savepoint", "pass --fresh=2 to a new Flink job without a savepoint")
+	f.host.Savepoint = ""
+	f.start().wantFailure(true, "started without them", "pass --fresh=2")
+	before := len(f.out.labeled(counts))
+	f.job.Restore.Nth = 2
+	in.release(in.end)
+	f.start().finish()
+	if got, want := len(f.out.labeled(counts))-before, len(countsOf(in.end)); got != want {
+		t.Errorf("--fresh=2 has published %d rows, want %d", got, want)
 	}
 }

@@ -62,9 +62,10 @@ type masterAttempt struct {
 	out    *frame.Writer
 	opener *location.Opener
 	health *health.Monitor
-	// expected is as in recovery.StartOptions.
-	expected recovery.Claimant
-	layout   *graph.Layout
+	// expected and overridden are as in recovery.StartOptions.
+	expected   recovery.Claimant
+	overridden *recovery.RestoreRequest
+	layout     *graph.Layout
 	// tasks is indexed by vertex and subtask.
 	tasks    [][]*taskLink
 	carriers *carriers
@@ -108,15 +109,13 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	}
 	asked := job.Restore
 	job.Restore, m.expected = m.begin.request(asked)
-	replaced := job.Restore != asked
+	if otherPath := asked.Path != "" && job.Restore.Path != asked.Path; otherPath || job.Restore.Fresh != asked.Fresh {
+		m.overridden = new(recovery.NewRequest(asked.Path, asked.Rewind, asked.Fresh, asked.Nth))
+	}
 	if m.opener, err = job.prepare(); err != nil {
 		return nil, err
 	}
 	m.job, m.log = job, job.Logger.With("job", job.Graph.Job)
-	if m.begin.recorded == 0 && replaced && (asked.Path != "" || asked.Fresh) {
-		m.log.Warn("ignoring --restore (-s) and --fresh, because the cluster restores a savepoint or an earlier run of this job; to apply them, start a new Flink job without a savepoint",
-			"ignored", asked.Path, "savepoint", m.begin.restored.savepoint, "rewind", job.Restore.Rewind)
-	}
 	m.health = health.NewMonitor(m.log)
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
 	tasks := len(slices.Concat(m.tasks...))
@@ -178,7 +177,7 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 		Start: recovery.StartOptions{
 			Blobs: blobs, RestorePath: r.Path, OpenPath: m.openPath, Claim: r.Claim, Rewind: r.Rewind, Fresh: r.Fresh,
 			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after(), Expected: m.expected, Process: m.begin.jobID,
-			Verify: m.download, Now: wallMillis, Logger: m.job.Logger,
+			Overridden: m.overridden, Verify: m.download, Now: wallMillis, Logger: m.job.Logger,
 		},
 		Observe:             func(b storage.Blobs) storage.Blobs { return b },
 		OpenDir:             func(dir string) (storage.Blobs, error) { return m.opener.Open(m.ctx, dir) },

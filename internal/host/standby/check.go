@@ -58,6 +58,8 @@ type Config struct {
 type Check struct {
 	cfg     Config
 	verdict atomic.Pointer[Verdict]
+	// firstAttempt is the result of FirstAttempt.
+	firstAttempt atomic.Int64
 
 	// Only Run uses the remaining fields.
 	search *localcopy.Search
@@ -78,6 +80,7 @@ func NewCheck(cfg Config) *Check {
 	}
 	c := &Check{cfg: cfg, search: localcopy.NewSearch(cfg.Blobs, cfg.Job, cfg.Interval)}
 	c.verdict.Store(&Verdict{Reason: unchecked})
+	c.firstAttempt.Store(recovery.SinceUnknown)
 	return c
 }
 
@@ -87,6 +90,15 @@ func (c *Check) Verdict() Verdict {
 		return Verdict{}
 	}
 	return *c.verdict.Load()
+}
+
+// FirstAttempt returns the newest attempt that the first preview has found. It returns recovery.SinceUnknown before
+// that preview, and if c is nil. It may be called from any goroutine.
+func (c *Check) FirstAttempt() int64 {
+	if c == nil {
+		return recovery.SinceUnknown
+	}
+	return c.firstAttempt.Load()
 }
 
 // Run keeps the verdict current until ctx ends. It logs and retries failures.
@@ -171,6 +183,7 @@ func (c *Check) preview(ctx context.Context, newest int64) error {
 	if err != nil {
 		return err
 	}
+	c.firstAttempt.CompareAndSwap(recovery.SinceUnknown, outlook.Attempt)
 	switch outdated, err := outlook.Outdated(ctx); {
 	case err != nil:
 		return err
