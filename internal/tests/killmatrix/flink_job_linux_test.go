@@ -70,7 +70,9 @@ func (c *campaign) submit(f *flinkCluster, parallelism int, flags ...string) *fl
 func (f *flinkCluster) submit(t *testing.T, program, checkpointDir string, flags ...string) *flinkJob {
 	t.Helper()
 	j := &flinkJob{T: t, cluster: f, checkpointDir: checkpointDir, followed: make(chan struct{})}
-	j.follower = exec.Command(program, append([]string{"flink", "submit", f.urls[0], "--output", "json"}, flags...)...)
+	// The tests stop bounded jobs on purpose, and the exit code must then show only failures.
+	command := []string{"flink", "submit", f.urls[0], "--output", "json", "-Dexecution.fail-if-interrupted=false"}
+	j.follower = exec.Command(program, append(command, flags...)...)
 	j.follower.Stderr, j.follower.SysProcAttr = &j.stderr, withTest()
 	stdout, err := j.follower.StdoutPipe()
 	if err != nil {

@@ -57,7 +57,7 @@ func TestBackfillWithAnotherPathIsReportedAndReadWithTheRemedy(t *testing.T) {
 	expect.NoError(t, limit.Set(10))
 	march := backfill("march")
 	jobtest.Await(t, "the backfill has begun", func() bool { return s.out.Len() > 0 })
-	expect.NoError(t, march.Stop(t.Context()))
+	expect.Error(t, march.Stop(t.Context()), "interrupted")
 	expect.NoError(t, limit.Set(1e6))
 	expect.NoError(t, backfill("april").Wait())
 	all := slices.Repeat([]int{3}, 5_000)

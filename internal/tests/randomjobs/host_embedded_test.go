@@ -51,6 +51,7 @@ func (h *embeddedHost) launch(s settings, scheduled bool) {
 		"execution.checkpointing.interval":      fmt.Sprint(s.interval.Milliseconds(), " ms"),
 		"execution.checkpointing.incremental":   s.incremental,
 		"execution.until-caught-up":             scheduled,
+		"execution.fail-if-interrupted":         scheduled, // The other runs stop bounded jobs on purpose.
 		"restart-strategy.type":                 "fixed-delay",
 		"restart-strategy.fixed-delay.attempts": len(h.job.steps),
 		"restart-strategy.fixed-delay.delay":    "10 ms",
