@@ -46,6 +46,7 @@ func warningsTo(w io.Writer) runner.Option {
 // inDirectory completes the options of a job that has its checkpoints in dir, and does not restart.
 func inDirectory(dir string, opts []runner.Option) []runner.Option {
 	return append([]runner.Option{
+		runner.WithOption("execution.fail-if-interrupted", "false"), // The tests stop bounded scripts at a gate.
 		runner.WithParallelism(1), warningsTo(io.Discard), runner.WithOption("restart-strategy.type", "none"),
 		runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("execution.checkpointing.interval", "1h"),
 	}, opts...)
