@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/storage"
 )
@@ -123,7 +124,7 @@ func (b *backlog) wait(ctx context.Context) error {
 	for pause := backoff.New(minBacklogPoll, b.longestPoll()); ; {
 		for slot := range publishedSlots {
 			var record publishedRecord
-			err := retryStorage(ctx, "reading the progress of the write-ahead log", func() (err error) {
+			err := segmentlog.RetryStorage(ctx, "reading the progress of the write-ahead log", func() (err error) {
 				record, err = readPublished(ctx, b.blobs, slotName(b.record, slot))
 				return err
 			})

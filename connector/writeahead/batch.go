@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -91,22 +91,16 @@ func (r *batchReader) records() (n int64) {
 	return n
 }
 
-// readAheadBytes limits the segments that a scan holds, unless two segments are larger.
-const readAheadBytes = 8 << 20
-
-// scan reads the next segments while fn handles the records of a segment.
 func (r *batchReader) scan(ctx context.Context, fn func(record []byte, eventTime int64) error) error {
-	window := concurrent.Window[logSegment]{Items: storage.MaxRequests, Bytes: readAheadBytes, Size: func(s logSegment) int64 { return s.Size }}
-	err := concurrent.InOrder(ctx, window, r.segments,
-		func(ctx context.Context, s logSegment) ([]byte, error) { return s.read(ctx, r.blobs) },
-		func(_ logSegment, data []byte, err error) error {
-			if err != nil {
-				r.readErr = err
-				return err
-			}
-			r.progress()
-			return scanSegment(data, fn)
-		})
+	err := segmentlog.Scan(ctx, r.blobs, filesOf(r.segments), r.onRead, fn)
 	r.complete = r.complete || err == nil
 	return err
+}
+
+func (r *batchReader) onRead(err error) {
+	if err != nil {
+		r.readErr = err
+		return
+	}
+	r.progress()
 }

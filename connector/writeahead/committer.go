@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/storage"
@@ -51,9 +53,17 @@ func newCommitter(ctx connector.CommitterContext, s connector.StorageContext, c 
 // same order in every attempt.
 type checkpointLog struct {
 	// first is the first committable. The others agree with it in checkpoint and lineage.
-	first        storedCommittable
-	committables []storedCommittable
+	first        segmentlog.Part
+	committables []segmentlog.Part
 	segments     []logSegment
+}
+
+// logSegment is a segment of a checkpointLog.
+type logSegment struct {
+	segmentlog.File
+	format codec.Format
+	// committable is the index of the committable that lists the segment.
+	committable int
 }
 
 func groupByCheckpoint(committables []Committable) (logs []checkpointLog) {
@@ -63,8 +73,8 @@ func groupByCheckpoint(committables []Committable) (logs []checkpointLog) {
 		}
 		log := &logs[len(logs)-1]
 		log.committables = append(log.committables, c.stored)
-		for _, s := range c.stored.Segments {
-			log.segments = append(log.segments, logSegment{s, c.stored.segmentName(s.Number), c.stored.Format, i})
+		for _, f := range c.stored.Files() {
+			log.segments = append(log.segments, logSegment{f, c.stored.Format, i})
 		}
 	}
 	return logs
@@ -85,7 +95,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 		cur.expected = max(cur.expected, markerAt(log.first.Checkpoint, len(log.segments)))
 		cur.mixedFormats = cur.mixedFormats || slices.ContainsFunc(log.segments, func(s logSegment) bool { return s.format != log.first.Format })
 		err := c.publishCheckpoint(ctx, cur, &log)
-		if errors.Is(err, errSegmentLost) {
+		if errors.Is(err, segmentlog.ErrLost) {
 			return c.lostFrom(&log, cur.marker, len(committables), err)
 		}
 		if err != nil {
@@ -100,7 +110,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 // publishCheckpoint publishes the segments of a checkpoint that the marker has not passed.
 func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *checkpointLog) error {
 	for deleted := 0; deleted < len(log.segments); {
-		if err := retryWatched(ctx, "publishing the write-ahead log", func(progress func()) error { return c.publishNext(ctx, cur, log, progress) }); err != nil {
+		if err := segmentlog.RetryWatched(ctx, "publishing the write-ahead log", func(progress func()) error { return c.publishNext(ctx, cur, log, progress) }); err != nil {
 			return err
 		}
 		killpoint.Reach("commit.sent")
@@ -108,7 +118,7 @@ func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *che
 		if published == len(log.segments) {
 			cur.checkpoint = max(cur.checkpoint, log.first.Checkpoint)
 		}
-		err := retryStorage(ctx, "recording the progress of the write-ahead log", func() error { return c.record(ctx, cur) })
+		err := segmentlog.RetryStorage(ctx, "recording the progress of the write-ahead log", func() error { return c.record(ctx, cur) })
 		if err != nil {
 			return err
 		}
@@ -145,7 +155,7 @@ func (c *committer) publishNext(ctx context.Context, cur *cursor, log *checkpoin
 	killpoint.Reach("commit.send")
 	err := c.destination.publish(ctx, batch)
 	switch {
-	case errors.Is(batch.readErr, errSegmentLost) && (err != nil || !batch.complete):
+	case errors.Is(batch.readErr, segmentlog.ErrLost) && (err != nil || !batch.complete):
 		// Another attempt may have published the batch and deleted its segments.
 		if err := c.refresh(ctx, cur, progress); err != nil || cur.marker > batch.previous {
 			return err
@@ -168,9 +178,9 @@ func (c *committer) nextBatch(key Key, marker Marker, log *checkpointLog) *batch
 		return nil
 	}
 	limited := c.config.maxBatchBytes > 0 && c.destination.divisible()
-	to, size := from+1, log.segments[from].Size
+	to, size := from+1, log.segments[from].PlainSize()
 	for ; to < len(log.segments); to++ {
-		size += log.segments[to].Size
+		size += log.segments[to].PlainSize()
 		// The formats of subtasks can differ if their codecs depend on the destination.
 		if limited && size > c.config.maxBatchBytes || log.segments[to].format != log.segments[from].format {
 			break
@@ -182,9 +192,16 @@ func (c *committer) nextBatch(key Key, marker Marker, log *checkpointLog) *batch
 	}
 }
 
+func filesOf(segments []logSegment) (files []segmentlog.File) {
+	for _, s := range segments {
+		files = append(files, s.File)
+	}
+	return files
+}
+
 func namesOf(segments []logSegment) (names []string) {
 	for _, s := range segments {
-		names = append(names, s.name)
+		names = append(names, s.Name)
 	}
 	return names
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -99,7 +100,7 @@ func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 			"as after an asynchronous failover or a restore from a backup, or it is another destination. Recover the destination to its newest state. "+
 			"If that is impossible, delete the directory %s. Then publish the records again %s, "+
 			"or start as usual to continue without them, which may need --accept-loss. %s",
-			cur.key, cur.marker, stored, cur.marker.Checkpoint(), location(c.blobs, publishedDir), again, prevention)
+			cur.key, cur.marker, stored, cur.marker.Checkpoint(), segmentlog.Location(c.blobs, publishedDir), again, prevention)
 	}
 	// Earlier attempts publish only checkpoints below firstCheckpoint. If a newer attempt has moved
 	// the marker, the engine reports this error as fencing.

@@ -19,7 +19,7 @@
 //   - Checkpoints are published in order. Within a checkpoint, the records of one subtask keep
 //     their order. A checkpoint is one [Batch], unless [MaxBatchBytes] divides it.
 //   - Memory does not depend on the amount of output: a writer holds at most three segments of
-//     4 MiB, and the committer two, or 8 MiB of smaller segments. A segment is larger only if a
+//     4 MiB and their compressed copies, and the committer two, or 8 MiB of smaller segments. A segment is larger only if a
 //     single record is.
 //   - If publishing falls behind, the writers block; see [MaxBacklog].
 //

@@ -9,28 +9,36 @@ import (
 	"testing"
 )
 
-func readGolden(t testing.TB, name string) []byte {
+func readGolden(t testing.TB, name string) []byte { return readVersion(t, "v1", name) }
+
+func readVersion(t testing.TB, version, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(path.Join("testdata/v1", name))
+	data, err := os.ReadFile(path.Join("testdata", version, name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return data
 }
 
-// The files of version 1 hold a published checkpoint 1, and a checkpoint 2 with the numbers 2, 3, 4.
+// The files of each version hold a published checkpoint 1, and a checkpoint 2 with the numbers 2, 3, 4.
 var goldenBlobs = []string{"log/lin-a1-0-1", "log/lin-a1-0-2", "published/lin-a1"}
 
-func TestVersion1IsPublished(t *testing.T) {
+func TestEachVersionIsPublished(t *testing.T) {
+	for _, version := range []string{"v1", "v2"} {
+		t.Run(version, func(t *testing.T) { testPublished(t, version) })
+	}
+}
+
+func testPublished(t *testing.T, version string) {
 	j := newJob(t)
 	j.attempt, j.checkpoint = 1, 2
 	for _, name := range goldenBlobs {
 		j.check(j.blobs.Put(t.Context(), name, func(w io.Writer) error {
-			_, err := w.Write(readGolden(t, name))
+			_, err := w.Write(readVersion(t, version, name))
 			return err
 		}))
 	}
-	held, err := committableCodec{}.Decode(readGolden(t, "committable"))
+	held, err := committableCodec{}.Decode(readVersion(t, version, "committable"))
 	j.check(err)
 	wantFatal(t, j.start().commit([]Committable{held}), "gone backwards from 1000001 to 0")
 	j.db.markers[testKey] = 1_000_001
@@ -41,7 +49,7 @@ func TestVersion1IsPublished(t *testing.T) {
 	}
 }
 
-func TestVersion1IsWritten(t *testing.T) {
+func TestVersion2IsWritten(t *testing.T) {
 	j := newJob(t, SegmentBytes(twoRecords))
 	a := j.start()
 	j.check(a.commit(a.barrier(1)))
@@ -53,25 +61,10 @@ func TestVersion1IsWritten(t *testing.T) {
 		j.check(err)
 	}
 	for name, data := range written {
-		if want := readGolden(t, name); !bytes.Equal(data, want) {
+		if want := readVersion(t, "v2", name); !bytes.Equal(data, want) {
 			t.Errorf("%s is %q, want %q", name, data, want)
 		}
 	}
-}
-
-func FuzzScanSegment(f *testing.F) {
-	f.Add(readGolden(f, goldenBlobs[0]))
-	f.Add([]byte(segmentHeader + "\xff\xff\xff\xff12345678"))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		size := len(segmentHeader)
-		err := scanSegment(data, func(record []byte, _ int64) error {
-			size += recordHeaderBytes + len(record)
-			return nil
-		})
-		if err == nil && size != len(data) {
-			t.Errorf("the records cover %d of %d bytes", size, len(data))
-		}
-	})
 }
 
 func FuzzDecodeCommittable(f *testing.F) {

@@ -106,7 +106,7 @@ type job struct {
 }
 
 // twoRecords is a segment size that holds two numbers.
-const twoRecords = len(segmentHeader) + 2*(recordHeaderBytes+8)
+const twoRecords = 12 + 2*(12+8) // The header of the segment, and two records with theirs.
 
 func newJob(t *testing.T, opts ...Option) *job {
 	db := newDatabase[int]()

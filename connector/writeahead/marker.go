@@ -3,6 +3,7 @@ package writeahead
 import (
 	"strconv"
 
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/connector/twophase"
 )
 
@@ -23,16 +24,13 @@ func (k Key) String() string { return twophase.Escape(k.Lineage) + "." + twophas
 // segments that precede the position.
 type Marker int64
 
-// markersPerCheckpoint is the distance between the markers of two consecutive checkpoints.
-const markersPerCheckpoint = 1_000_000
-
 // markerAt returns the position after the given number of segments of a checkpoint.
 func markerAt(checkpoint int64, segments int) Marker {
-	return Marker(checkpoint*markersPerCheckpoint + int64(segments))
+	return Marker(segmentlog.Position(checkpoint, segments))
 }
 
 // Checkpoint returns the id of the checkpoint that the marker is in.
-func (m Marker) Checkpoint() int64 { return int64(m) / markersPerCheckpoint }
+func (m Marker) Checkpoint() int64 { return int64(m) / segmentlog.PositionsPerCheckpoint }
 
 // String returns the marker as a decimal number.
 func (m Marker) String() string { return strconv.FormatInt(int64(m), 10) }

@@ -1,12 +1,10 @@
 package writeahead
 
 import (
-	"errors"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -16,15 +14,6 @@ func TestNewerRecordsOfTheCommitter(t *testing.T) {
 		j.attempt, j.checkpoint = 1, 2
 		j.put(name, []byte(`{"marker":"of another type","version":2}`))
 		expect.Newer(t, j.start().sweep(), name)
-	}
-}
-
-func TestNewerSegmentIsNotLost(t *testing.T) {
-	err := scanSegment([]byte("WEIRWLOG\x02\x00\x00\x00"), nil)
-	expect.Newer(t, err)
-	expect.ErrorIs(t, err, connector.ErrFatal)
-	if errors.Is(err, errSegmentLost) {
-		t.Errorf("the segment counts as lost: %v", err)
 	}
 }
 

@@ -71,7 +71,7 @@ func MaxBacklog(n int) Option {
 	}
 }
 
-// SegmentBytes sets the size at which a writer moves its records from memory to the checkpoint
+// SegmentBytes sets the size at which a writer compresses its records and moves them from memory to the checkpoint
 // storage. The default is 4 MiB, and the maximum is 1 GiB. A checkpoint can have 999,999 segments.
 func SegmentBytes(n int) Option {
 	return func(c *config) {
@@ -83,7 +83,7 @@ func SegmentBytes(n int) Option {
 }
 
 // Retain keeps the published records in the checkpoint storage for the duration d, but at most maxBytes
-// of them. By default, they are deleted at once. If the marker goes backwards and all later records are
+// of them, after compression. By default, they are deleted at once. If the marker goes backwards and all later records are
 // retained, the sink logs a warning and publishes them again instead of ending the job. A failover to a
 // replica that lags by less than d then loses no record. Nothing expires while the destination or the job
 // is down.

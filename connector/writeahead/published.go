@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage"
@@ -30,7 +31,7 @@ type publishedRecord struct {
 // publishedName returns the name of the record that an attempt keeps for the marker of a lineage.
 // Each attempt has its own record, so a paused attempt cannot overwrite a newer marker.
 func publishedName(lineage string, attempt int64) string {
-	return publishedDir + attemptName(lineage, attempt)
+	return publishedDir + segmentlog.AttemptName(lineage, attempt)
 }
 
 // publishedSlots is the largest number of files over which an attempt spreads its record, so that it
@@ -65,7 +66,7 @@ func readPublished(ctx context.Context, blobs storage.Blobs, name string) (publi
 	}
 	r, err := decodePublished(data)
 	if err != nil {
-		return r, connector.Fatal(fmt.Errorf("cannot read %s: %w", location(blobs, name), newer.OrAdvise(err, "delete the file if it is corrupt")))
+		return r, connector.Fatal(fmt.Errorf("cannot read %s: %w", segmentlog.Location(blobs, name), newer.OrAdvise(err, "delete the file if it is corrupt")))
 	}
 	return r, nil
 }

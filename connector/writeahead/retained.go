@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage"
@@ -24,9 +25,9 @@ type retainedRecord struct {
 	Version int `json:"version"`
 	// Previous is the marker that the first batch replaces. It links the records, because the ids of
 	// checkpoints that have output are not consecutive.
-	Previous     Marker              `json:"previous"`
-	Time         time.Time           `json:"time"`
-	Committables []storedCommittable `json:"committables"`
+	Previous     Marker            `json:"previous"`
+	Time         time.Time         `json:"time"`
+	Committables []segmentlog.Part `json:"committables"`
 }
 
 // retainedCheckpoint is a retainedRecord in memory.
@@ -66,7 +67,7 @@ func (r *retention) files(lineage string) map[string]bool {
 		if kept.first.Lineage == lineage {
 			names[kept.retainedName()] = true
 			for _, s := range kept.segments {
-				names[s.name] = true
+				names[s.Name] = true
 			}
 		}
 	}
@@ -74,7 +75,7 @@ func (r *retention) files(lineage string) map[string]bool {
 }
 
 func (l *checkpointLog) retainedName() string {
-	return fmt.Sprintf("%s%s-%d", retainedDir, attemptName(l.first.Lineage, l.first.Attempt), l.first.Checkpoint)
+	return fmt.Sprintf("%s%s-%d", retainedDir, segmentlog.AttemptName(l.first.Lineage, l.first.Attempt), l.first.Checkpoint)
 }
 
 func (l *checkpointLog) size() (bytes int64) {
@@ -91,7 +92,7 @@ func decodeRetained(data []byte) (*retainedCheckpoint, error) {
 	}
 	var committables []Committable
 	for _, stored := range r.Committables {
-		if err := stored.validate(); err != nil {
+		if err := stored.Validate(); err != nil {
 			return nil, err
 		}
 		committables = append(committables, Committable{stored})
@@ -133,7 +134,7 @@ func (c *committer) loadRetained(ctx context.Context) error {
 			}
 			kept, err := decodeRetained(data)
 			if err != nil {
-				return connector.Fatal(fmt.Errorf("cannot read %s: %w", location(c.blobs, name), newer.OrAdvise(err, "delete the file if it is corrupt")))
+				return connector.Fatal(fmt.Errorf("cannot read %s: %w", segmentlog.Location(c.blobs, name), newer.OrAdvise(err, "delete the file if it is corrupt")))
 			}
 			added = append(added, kept)
 			return nil
@@ -233,7 +234,7 @@ func (c *committer) republish(ctx context.Context, cur *cursor, stored Marker, p
 	var records int64
 	for _, log := range logs {
 		for _, s := range log.segments[log.published(stored):] {
-			if _, ok := slices.BinarySearch(present, s.name); !ok {
+			if _, ok := slices.BinarySearch(present, s.Name); !ok {
 				return stored, nil
 			}
 			records += s.Records
@@ -245,7 +246,7 @@ func (c *committer) republish(ctx context.Context, cur *cursor, stored Marker, p
 		for batch := c.nextBatch(cur.key, stored, &log); batch != nil; batch = c.nextBatch(cur.key, stored, &log) {
 			batch.progress = progress
 			switch err := c.destination.publish(ctx, batch); {
-			case errors.Is(batch.readErr, errSegmentLost):
+			case errors.Is(batch.readErr, segmentlog.ErrLost):
 				c.ctx.Logger().Warn("cannot publish the lost records again", "error", batch.readErr)
 				return stored, nil
 			case err != nil:

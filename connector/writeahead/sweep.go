@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/storage"
@@ -34,7 +35,7 @@ func (c *committer) Sweep(ctx context.Context, stillNewest func() error) error {
 	}
 	retained := c.retention.files(c.ctx.Lineage())
 	killpoint.Reach("sweep.list")
-	own := attemptName(c.ctx.Lineage(), c.ctx.Attempt())
+	own := segmentlog.AttemptName(c.ctx.Lineage(), c.ctx.Attempt())
 	var stale []string
 	err := c.blobs.List(ctx, "", func(name string, _ int64) error {
 		if retained[name] {
@@ -98,5 +99,5 @@ func (c *committer) checkDestination(ctx context.Context) error {
 }
 
 func (c *committer) readMarker(ctx context.Context, cur *cursor) error {
-	return retryWatched(ctx, "reading the marker of the write-ahead log", func(progress func()) error { return c.refresh(ctx, cur, progress) })
+	return segmentlog.RetryWatched(ctx, "reading the marker of the write-ahead log", func(progress func()) error { return c.refresh(ctx, cur, progress) })
 }

@@ -2,14 +2,13 @@ package writeahead
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 )
 
 // Writer appends the records of one subtask to the log. It implements [connector.Writer] and
@@ -45,12 +44,10 @@ func (w *Writer[T]) Write(vals []T, times []int64) error {
 		return err
 	}
 	for i, v := range vals {
-		start := len(log.buffer)
-		buffer := binary.LittleEndian.AppendUint64(append(log.buffer, 0, 0, 0, 0), uint64(times[i]))
-		buffer, err := badrecord.Append(w.records, buffer, v)
-		size := len(buffer) - start - recordHeaderBytes
-		if err == nil && int64(size) > math.MaxInt32 {
-			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, math.MaxInt32)
+		begun := log.segments.BeginRecord(times[i])
+		buffer, err := badrecord.Append(w.records, begun, v)
+		if size := len(buffer) - len(begun); err == nil && size > segmentlog.MaxRecordBytes {
+			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, segmentlog.MaxRecordBytes)
 		}
 		if err != nil {
 			if err := w.reject(connector.NewRecordError(v, times[i], w.key, err)); err != nil {
@@ -58,12 +55,8 @@ func (w *Writer[T]) Write(vals []T, times []int64) error {
 			}
 			continue
 		}
-		binary.LittleEndian.PutUint32(buffer[start:], uint32(size))
-		log.buffer, log.buffered = buffer, log.buffered+1
-		if len(buffer) >= log.segmentBytes {
-			if err := log.spill(); err != nil {
-				return err
-			}
+		if err := log.segments.EndRecord(buffer); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -115,6 +108,6 @@ func (w *Writer[T]) Committed(checkpoint int64) error {
 
 // Close deletes the records that no committable describes.
 func (w *Writer[T]) Close() error {
-	w.log.close()
+	w.log.segments.Close()
 	return nil
 }

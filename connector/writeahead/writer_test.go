@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -99,7 +100,7 @@ func TestSlowStorageBoundsTheWritersMemory(t *testing.T) {
 		written := make(chan error, 1)
 		go func() { written <- a.writer.Write(make([]int, 40), make([]int64, 40)) }()
 		synctest.Wait()
-		if len(waiting) != maxUploads || len(written) > 0 {
+		if len(waiting) != segmentlog.MaxUploads || len(written) > 0 {
 			t.Errorf("%d uploads are in progress, and Write has returned: %v", len(waiting), len(written) > 0)
 		}
 		close(proceed)

@@ -154,7 +154,7 @@ func TestCommittablesOfAnotherKindOfSinkAreRefused(t *testing.T) {
 
 func TestNewerCommittablesAreRefused(t *testing.T) {
 	t.Parallel()
-	for _, format := range []codec.Format{{ID: "weir.writeahead", Version: 2}, {ID: "weir.next", Version: 1}} {
+	for _, format := range []codec.Format{{ID: "weir.writeahead", Version: 3}, {ID: "weir.next", Version: 1}} {
 		u := newUnpublished(t)
 		name := filepath.Join(u.dir, "test", "chk-1", snapshot.MetadataName)
 		data, err := os.ReadFile(name)

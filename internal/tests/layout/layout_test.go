@@ -184,7 +184,7 @@ var heavy = map[string][]string{
 	"github.com/twmb/avro":                {"codec", "internal/encoding/avrotype", "connector/internal/avroread", "connector/file/avro", "connector/kafka/registry"},
 	"github.com/goccy/go-yaml":            {"internal/control/config"},
 	"github.com/zeebo/xxh3":               {"internal/state/keygroup", "agg"},
-	"github.com/klauspost/compress":       {"internal/state/snapshot", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
+	"github.com/klauspost/compress":       {"internal/state/snapshot", "connector/internal/segmentlog", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
 	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/encoding/messagejson", "internal/encoding/protoshape", "internal/gotype/typewalk", "internal/server/sampling", "internal/control/setaside", "internal/testutil/prototest", "internal/testutil/prototest/trippb"},

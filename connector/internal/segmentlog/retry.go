@@ -1,4 +1,4 @@
-package writeahead
+package segmentlog
 
 import (
 	"context"
@@ -20,20 +20,20 @@ const (
 	stallTime = 15 * time.Second
 )
 
-// retryWatched calls try until it succeeds or fails permanently, or ctx ends. It reports failed tries, and
+// RetryWatched calls try until it succeeds or fails permanently, or ctx ends. It reports failed tries, and
 // tries that neither return nor call progress.
-func retryWatched(ctx context.Context, operation string, try func(progress func()) error) error {
+func RetryWatched(ctx context.Context, operation string, try func(progress func()) error) error {
 	loop := retry.Loop{Operation: operation, First: minRetryPause, Limit: maxRetryPause}
 	return loop.Do(ctx, func(report *connector.Retry) (bool, error) {
 		err := watch(report, try)
-		return isFatal(err) || errors.Is(err, errSegmentLost), err
+		return isFatal(err) || errors.Is(err, ErrLost), err
 	})
 }
 
-// retryStorage repeats a request to the checkpoint storage until it succeeds or fails permanently, or ctx ends. An outage
+// RetryStorage repeats a request to the checkpoint storage until it succeeds or fails permanently, or ctx ends. An outage
 // then only delays checkpoints, whose timeout and tolerable failures decide whether the job restarts. A full disk is
 // not awaited, because a restart frees the segments that no completed checkpoint needs.
-func retryStorage(ctx context.Context, operation string, request func() error) error {
+func RetryStorage(ctx context.Context, operation string, request func() error) error {
 	loop := retry.Loop{Operation: operation, First: minRetryPause, Limit: maxRetryPause}
 	return loop.Do(ctx, func(*connector.Retry) (bool, error) {
 		err := request()

@@ -1,4 +1,4 @@
-package writeahead
+package segmentlog
 
 import (
 	"log/slog"
@@ -14,7 +14,7 @@ func TestCallWithoutProgressIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		monitor := health.NewMonitor(slog.New(slog.DiscardHandler))
 		ctx := health.NewContext(t.Context(), monitor)
-		err := retryWatched(ctx, "publishing", func(progress func()) error {
+		err := RetryWatched(ctx, "publishing", func(progress func()) error {
 			for range 4 {
 				backoff.Sleep(ctx, stallTime/2) // The clock is virtual.
 				progress()
