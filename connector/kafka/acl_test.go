@@ -65,8 +65,8 @@ func TestDocumentedACLs(t *testing.T) {
 	t.Run("real", func(t *testing.T) {
 		s := realSecure(t)
 		// exactlyOnce commits, and recovers from a crash with an open transaction.
-		exactlyOnce := func(j *job, as []ClientOption) {
-			j.opts = append(j.opts, ExactlyOnce("team.orders"), as[0], as[1])
+		exactlyOnce := func(j *job, delivery SinkOption, as []ClientOption) {
+			j.opts = append(j.opts, delivery, as[0], as[1])
 			j.start(1, nil)
 			for range 4 {
 				j.write(1)
@@ -77,6 +77,9 @@ func TestDocumentedACLs(t *testing.T) {
 			j.write(1)
 			j.flush()
 			j.crash()
+			if held := j.decode(snapshot); held[0].Txn.HasCopy() {
+				j.expire(held...)
+			}
 			j.start(1, snapshot)
 			j.wantExact([]int{5})
 		}
@@ -92,14 +95,28 @@ func TestDocumentedACLs(t *testing.T) {
 		s.mustWrite(writeBatches(s.cluster, Sink(topic, text{}, as[0], as[1]), &connectortest.Context{}, []string{strings.Repeat("b", 2<<20)}))
 
 		// Without the transactional ids, an exactly-once sink fails fatally.
-		err := commitOneRecord(s.deadline(), Sink(topic, text{}, ExactlyOnce("team.orders"), as[0], as[1]))
+		err := commitOneRecord(s.deadline(), Sink(topic, text{}, TwoPhase("team.orders"), as[0], as[1]))
 		expect.Error(t, err, kerr.TransactionalIDAuthorizationFailed.Message, `Write on the transactional ids with the prefix "team.orders."`)
 		wantFatal(t, err, true)
 
 		j := newJob(s.cluster)
-		exactlyOnce(j, s.user(literal(kadm.OpWrite, kadm.OpDescribeConfigs).Topics(j.topic), ids()))
-		j = newJob(s.cluster, Witness())
-		exactlyOnce(j, s.user(literal(kadm.OpWrite, kadm.OpRead).Topics(j.topic), ids(), prefixed(kadm.OpRead).Groups("team.orders.")))
+		exactlyOnce(j, TwoPhase("team.orders"), s.user(literal(kadm.OpWrite, kadm.OpDescribeConfigs).Topics(j.topic), ids()))
+
+		// ExactlyOnce also needs its marker topic. The error names what is missing.
+		markers := MarkerTopic(topic + "-markers")
+		onMarkers := func(operations ...kadm.ACLOperation) *kadm.ACLBuilder {
+			return literal(operations...).Topics(topic + "-markers")
+		}
+		for _, granted := range [][]kadm.ACLOperation{{kadm.OpDescribe}, {kadm.OpCreate, kadm.OpDescribeConfigs, kadm.OpWrite}, {kadm.OpDescribeConfigs, kadm.OpRead}} {
+			as = s.user(literal(kadm.OpWrite).Topics(topic), ids(), onMarkers(granted...))
+			err = commitOneRecord(s.deadline(), Sink(topic, text{}, ExactlyOnce("team.orders"), markers, as[0], as[1]))
+			expect.Error(t, err, "allow Read, Write and DescribeConfigs on the topic", "kafka.TwoPhase")
+			wantFatal(t, err, true)
+		}
+		j = newJob(s.cluster, markers)
+		exactlyOnce(j, ExactlyOnce("team.orders"), s.user(literal(kadm.OpWrite).Topics(j.topic), ids(), onMarkers(kadm.OpRead, kadm.OpWrite, kadm.OpDescribeConfigs)))
+		j = newJob(s.cluster, twoPhase, Witness())
+		exactlyOnce(j, TwoPhase("team.orders"), s.user(literal(kadm.OpWrite, kadm.OpRead).Topics(j.topic), ids(), prefixed(kadm.OpRead).Groups("team.orders.")))
 
 		group := s.topic(1)
 		as = s.user(literal(kadm.OpRead).Topics(topic))

@@ -219,12 +219,12 @@ type process struct {
 
 // launch starts a process and waits until the job runs, or has ended. Options
 // are dir=DIR, sink=ID, parallelism=N, timeout=DURATION for transactions,
-// bounded, stands=FILE, -s PATH, --rewind, --fresh and --accept-loss ID.
+// two-phase, bounded, stands=FILE, -s PATH, --rewind, --fresh and --accept-loss ID.
 func (s *stage) launch(name string, words []string) {
 	p := &process{gate: &gate{}, taken: make(chan result, 1), read: make(chan string, 1000), ended: make(chan error, 1)}
 	o := embedded.Options{Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Interval: 10_000 * time.Hour, Retained: 3}}
 	dir, sink, timeout, source := "weir", "rows", defaultTransactionTimeout, []SourceOption{StartAt(Earliest()), s.brokers()}
-	stands := false
+	stands, delivery := false, ExactlyOnce("p")
 	for i := 0; i < len(words); i++ {
 		key, value, _ := strings.Cut(words[i], "=")
 		var err error
@@ -237,6 +237,8 @@ func (s *stage) launch(name string, words []string) {
 			o.Parallelism, err = strconv.Atoi(value)
 		case "timeout":
 			timeout, err = time.ParseDuration(value)
+		case "two-phase":
+			delivery = TwoPhase("p")
 		case "stands": // pause before creating a file of that name
 			p.gate.pauseAt(value)
 			stands = true
@@ -271,7 +273,7 @@ func (s *stage) launch(name string, words []string) {
 	p.job = jobtest.Job(s.T, o, func(j *stream.Job) {
 		in := stream.From(j, "in", Source(s.in, text{}, append(source, net)...))
 		seen := stream.Map(in, func(v string) string { p.read <- v; return v }, stream.ID("seen"))
-		stream.To(seen, sink, Sink(s.out, text{}, ExactlyOnce("p"), TransactionTimeout(timeout), s.brokers(), net, quick))
+		stream.To(seen, sink, Sink(s.out, text{}, delivery, TransactionTimeout(timeout), s.brokers(), net, quick))
 	})
 	s.processes[name] = p
 	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Context()))

@@ -187,7 +187,7 @@ func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	for timeout, warned := range map[time.Duration]bool{1500 * time.Millisecond: true, 2 * time.Second: false} {
-		j := newJob(c, TransactionTimeout(timeout)) // interval and timeout of checkpoints are 1 s each
+		j := newJob(c, twoPhase, TransactionTimeout(timeout)) // interval and timeout of checkpoints are 1 s each
 		var log bytes.Buffer
 		ctx := j.context(0, 1)
 		ctx.Log = slog.New(slog.NewTextHandler(&log, nil))
@@ -210,7 +210,7 @@ func TestFailure28TimeoutShorterThanCheckpoints(t *testing.T) {
 func TestFailure35IDReused(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
-		j := newJob(c, Witness())
+		j := newJob(c, twoPhase, Witness())
 		j.start(1, nil)
 		j.write(1)
 		first := j.full()
@@ -332,6 +332,6 @@ func TestFailure30EpochsExhausted(t *testing.T) {
 		j.wantExact([]int{6})
 	}
 	// kfake forgets the producer, but keeps the commit proof.
-	t.Run("V2", func(t *testing.T) { run(t, newCluster(t), Witness()) })
+	t.Run("V2", func(t *testing.T) { run(t, newCluster(t), twoPhase, Witness()) })
 	t.Run("real", func(t *testing.T) { run(t, realCluster(t)) })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/storage"
 )
 
 // job is a minimal engine that runs only a sink. Each subtask writes increasing numbers, and
@@ -25,6 +26,7 @@ type job struct {
 	lineage string
 	opts    []SinkOption
 	encoder Encoder[string]
+	storage storage.Blobs
 
 	attempt int64
 	last    int64 // checkpoint
@@ -35,7 +37,7 @@ type job struct {
 	committer connector.Committer[committable]
 	counts    []int
 	pending   []committable // not known to be committed
-	// scripted omits the check for hanging transactions. A test sets it if it scripts the
+	// scripted omits the copies and the check for hanging transactions. A test sets it if it scripts the
 	// coordinator's answers, which the partitions would contradict.
 	scripted bool
 }
@@ -49,7 +51,7 @@ type snapshot struct {
 
 func newJob(c *cluster, opts ...SinkOption) *job {
 	j := &job{
-		cluster: c, topic: c.topic(1),
+		cluster: c, topic: c.topic(1), storage: connectortest.NewStorage(),
 		lineage: fmt.Sprintf("lin%d-%d", time.Now().UnixNano(), topics.Add(1)),
 		opts:    append([]SinkOption{ExactlyOnce("weir.test"), c.brokers(), quick}, opts...),
 	}
@@ -82,7 +84,7 @@ func (p textParticipant) Write(txn Transaction, vals []string, times []int64) er
 func (j *job) context(subtask, parallelism int) *connectortest.Context {
 	return &connectortest.Context{
 		Ctx: j.Context(), LineageID: j.lineage, AttemptNumber: j.attempt, OperatorID: "out", SubtaskIndex: subtask,
-		SubtaskCount: parallelism, Interval: time.Second, Timeout: time.Second,
+		SubtaskCount: parallelism, Interval: time.Second, Timeout: time.Second, Storage: j.storage,
 	}
 }
 
@@ -94,8 +96,12 @@ func (j *job) start(parallelism int, from *snapshot) {
 	}
 }
 
-func (j *job) tryStart(parallelism int, from *snapshot) error {
+// newAttempt creates the committer of the next attempt.
+func (j *job) newAttempt(parallelism int) error {
 	j.attempt++
+	if j.scripted {
+		j.opts = append(j.opts, twoPhase)
+	}
 	s := Sink(j.topic, text{}, j.opts...)
 	if j.encoder != nil {
 		s = SinkFunc(j.topic, j.encoder, j.opts...)
@@ -107,7 +113,12 @@ func (j *job) tryStart(parallelism int, from *snapshot) error {
 	if j.scripted {
 		newCommitter = j.sink.NewCommitter
 	}
-	if j.committer, err = newCommitter(j.context(0, 1)); err != nil {
+	j.committer, err = newCommitter(j.context(0, 1))
+	return err
+}
+
+func (j *job) tryStart(parallelism int, from *snapshot) error {
+	if err := j.newAttempt(parallelism); err != nil {
 		return err
 	}
 	if from != nil {
@@ -342,6 +353,9 @@ func within(t *testing.T, d time.Duration) context.Context {
 func twophaseName(j *job, slot int) twophase.Name {
 	return twophase.Name{Lineage: j.lineage, Attempt: j.attempt, Operator: "out", Slot: slot}
 }
+
+// twoPhase selects the delivery without copies, with the prefix of newJob.
+var twoPhase = TwoPhase("weir.test")
 
 // quick shortens the backoff between retries.
 var quick = ClientOption{func(c *client.Config) { c.MaxPause = minPause }}

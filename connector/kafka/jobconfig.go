@@ -35,7 +35,7 @@ func (c *sinkConfig) applyTopicKey(ctx context.Context) {
 	keys := jobcontext.From(ctx).BadRecords
 	switch topic := keys.Topic.Use(); topic {
 	case "":
-	case c.topic, c.markerTopic:
+	case c.topic, c.markers():
 		c.Err = invalid(fmt.Sprintf("kafka sink: bad-records.%s.topic is %s, which the sink uses for its records or markers; name another topic", keys.Operator, topic))
 	default:
 		c.skipUnwritable, c.deadLetterTopic = true, topic

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -9,9 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/contract/ability"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // TopicSink writes to topics. It implements connector.Sink.
@@ -40,6 +39,8 @@ type sinkConfig struct {
 	delivery connector.Delivery
 	prefix   string
 	timeout  time.Duration
+	// twoPhase is true if transactions have no copy.
+	twoPhase bool
 	witness  bool
 	free     *freeChunks
 	written  *writtenPartitions
@@ -48,19 +49,36 @@ type sinkConfig struct {
 	deadLetterTopic string
 	// deliveryOption names the option that has set delivery, if any.
 	deliveryOption string
-	// writeAhead is true for a WriteAheadSink. markerTopic is empty unless MarkerTopic or WriteAhead
-	// has set it.
-	writeAhead  bool
+	// writeAhead is true if the committer produces the records from a log, as in a WriteAheadSink.
+	writeAhead bool
+	// markerTopic is empty unless MarkerTopic has set it; see markers.
 	markerTopic string
+}
+
+// keepsCopies reports whether the sink's writers copy their transactions, as with ExactlyOnce.
+func (c *sinkConfig) keepsCopies() bool {
+	return c.delivery == connector.ExactlyOnce && !c.twoPhase && !c.writeAhead
+}
+
+// markers returns the marker topic, or "" if the sink writes no markers.
+func (c *sinkConfig) markers() string {
+	if !c.writeAhead && !c.keepsCopies() {
+		return ""
+	}
+	return cmp.Or(c.markerTopic, defaultMarkerTopic)
 }
 
 // check returns the error of an invalid option, or of options that contradict each other.
 func (c *sinkConfig) check() error {
-	switch {
+	switch markers := c.markers(); {
 	case c.Err != nil:
 		return c.Err
-	case !c.writeAhead && c.markerTopic != "":
-		return invalid("kafka sink: kafka.MarkerTopic has no effect without WriteAhead; call WriteAhead on the sink, or remove the option")
+	case markers == "" && c.markerTopic != "":
+		return invalid("kafka sink: kafka.MarkerTopic has no effect without ExactlyOnce or WriteAhead; choose one of them, or remove the option")
+	case markers == "":
+		return nil
+	case markers == c.topic || markers == c.deadLetterTopic:
+		return invalid(fmt.Sprintf("kafka sink: the marker topic %s also receives the sink's records; choose another topic with kafka.MarkerTopic", markers))
 	case !c.writeAhead:
 		return nil
 	case c.prefix == "":
@@ -69,8 +87,6 @@ func (c *sinkConfig) check() error {
 		return invalid(fmt.Sprintf("kafka sink: WriteAhead selects the delivery and cannot be combined with kafka.%s; remove the option", c.deliveryOption))
 	case c.witness:
 		return invalid("kafka sink: WriteAhead cannot be combined with kafka.Witness, because the marker proves each commit; remove the option")
-	case c.markerTopic == c.topic || c.markerTopic == c.deadLetterTopic:
-		return invalid(fmt.Sprintf("kafka sink: the marker topic %s also receives the sink's records; choose another topic with kafka.MarkerTopic", c.markerTopic))
 	}
 	return nil
 }
@@ -160,30 +176,47 @@ func AtLeastOnce() SinkOption {
 // ExactlyOnce makes the sink write in transactions, one per subtask and checkpoint, and commit them
 // when the checkpoint is complete. The job must have checkpoints. Consumers must use the
 // read_committed isolation level, and see a record after up to one checkpoint interval plus the
-// duration of the checkpoint. An outage that exceeds the TransactionTimeout can lose records;
-// [TopicSink.WriteAhead] has no such limit.
+// duration of the checkpoint.
+//
+// An outage of any length loses nothing. Until Kafka has committed a transaction, the sink keeps a compressed copy
+// of it in the checkpoint storage, from which a restart publishes what Kafka has aborted. Each transaction ends
+// with a record in the [MarkerTopic], which shows what is published.
 //
 // The transactional ids begin with prefix, unescaped, which must not be empty. The prefix serves
 // only ACLs and operators: Weir keeps the ids of different jobs distinct by itself.
 func ExactlyOnce(prefix string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
-		c.delivery = connector.ExactlyOnce
-		c.deliveryOption = "ExactlyOnce"
-		c.prefix = prefix
-		if prefix == "" {
-			c.Err = invalid("kafka sink: ExactlyOnce needs a prefix for transactional ids")
-		}
+		c.useTransactions("ExactlyOnce", prefix)
+		c.twoPhase = false
 	})
 }
 
-// TransactionTimeout sets how long after its first record a transaction can be committed. It must
-// exceed the checkpoint interval, the duration of a checkpoint and the longest downtime of the job
-// together: if the brokers abort a transaction of a completed checkpoint, its records are lost. It
-// must not exceed the brokers' transaction.max.timeout.ms. The default is 15 minutes, the most that
-// brokers allow by default.
+// TwoPhase is [ExactlyOnce] without the copy and the marker topic, like the exactly-once sink of Flink.
+// If the job is down for longer than the [TransactionTimeout], Kafka aborts the transactions of its last checkpoint.
+// Their records are then lost, and the next start is refused. A job can change between the two options at any restart.
+func TwoPhase(prefix string) SinkOption {
+	return sinkOption(func(c *sinkConfig) {
+		c.useTransactions("TwoPhase", prefix)
+		c.twoPhase = true
+	})
+}
+
+func (c *sinkConfig) useTransactions(option, prefix string) {
+	c.delivery = connector.ExactlyOnce
+	c.deliveryOption = option
+	c.prefix = prefix
+	if prefix == "" {
+		c.Err = invalid("kafka sink: " + option + " needs a prefix for transactional ids")
+	}
+}
+
+// TransactionTimeout sets how long after its first record a transaction can be committed. It must not exceed the
+// brokers' transaction.max.timeout.ms. The default is 15 minutes, the most that brokers allow by default. While the
+// job is down, its open transactions block consumers for up to this time.
 //
-// With [TopicSink.WriteAhead], the timeout must exceed only the time that publishing one batch
-// takes, and no record is lost if it expires.
+// With [ExactlyOnce], the timeout must exceed the checkpoint interval plus the duration of a checkpoint, and with
+// [TopicSink.WriteAhead] the time that publishing one batch takes. Neither loses a record if it expires. With
+// [TwoPhase], it must also exceed the longest downtime of the job, or records are lost.
 func TransactionTimeout(d time.Duration) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.timeout = d
@@ -214,7 +247,7 @@ func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T,
 	return &typedWriter[T]{w}, nil
 }
 
-// NewCommitter creates the committer. It returns nil unless the sink has ExactlyOnce.
+// NewCommitter creates the committer. It returns nil unless the sink has ExactlyOnce or TwoPhase.
 func (s *TopicSink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[twophase.Committable[Transaction]], error) {
 	return s.config.openCommitter(ctx)
 }
@@ -225,7 +258,6 @@ type committable = twophase.Committable[Transaction]
 func (c *sinkConfig) openWriter(ctx connector.SinkContext, e *encoder) (connector.Writer[opaque, committable], error) {
 	c.BeginAttempt(ctx.Logger())
 	if c.delivery == connector.ExactlyOnce {
-		c.warnIfScheduled(ctx.Context())
 		return twophase.Sink(protocol{c, e}, twophase.Pooled()).NewWriter(ctx)
 	}
 	return newWriter(ctx, c, e)
@@ -239,16 +271,7 @@ func (c *sinkConfig) openCommitter(ctx connector.CommitterContext) (connector.Co
 		return nil, nil
 	}
 	c.BeginAttempt(ctx.Logger())
-	return newConfirmingCommitter(ctx, c)
-}
-
-// warnIfScheduled warns that a pending transaction may not last until the next scheduled run.
-func (c *sinkConfig) warnIfScheduled(ctx context.Context) {
-	if jobcontext.From(ctx).ScheduledRun {
-		health.WarnOnce(ctx, fmt.Sprintf("if this run is killed between a snapshot and its commit, Kafka aborts the "+
-			"transactions after %v, and their output is lost unless another run starts before; use the sink's method "+
-			"WriteAhead instead of kafka.ExactlyOnce, which is also the default of kafka.TableSink", c.timeout))
-	}
+	return newCommitter(ctx, c)
 }
 
 // committableCodec is not inlined, so that a job does not compile the generic code of package twophase.

@@ -124,7 +124,7 @@ func TestRefusedCommitIsAnError(t *testing.T) { // case 52
 func TestExpiredTransactionFailsLoudly(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
-		j := newJob(c, TransactionTimeout(shortTimeout))
+		j := newJob(c, twoPhase, TransactionTimeout(shortTimeout))
 		j.start(1, nil)
 		j.write(1)
 		s := j.checkpoint()
@@ -222,7 +222,7 @@ func TestFencedCommitIsResolved(t *testing.T) {
 func TestInspectReportsLostTransactions(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
-	j := newJob(c)
+	j := newJob(c, twoPhase)
 	j.start(1, nil)
 	j.write(1)
 	j.checkpoint()

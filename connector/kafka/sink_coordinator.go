@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
@@ -26,7 +24,7 @@ type coordinator struct {
 	txnClient *txnClient
 
 	mu sync.Mutex
-	// committed holds the transactions that the current call of confirmingCommitter.Commit has committed.
+	// committed holds the transactions that the current call of committer.Commit has committed.
 	committed []Transaction
 }
 
@@ -136,55 +134,4 @@ func (c *coordinator) fence(ctx context.Context, txns *txnClient, id string) err
 func (c *coordinator) Close() error {
 	c.lanes.close()
 	return nil
-}
-
-// confirmingCommitter reports a commit only when it has reached all partitions. Until then,
-// checkpoints list the transaction and no writer reuses its id.
-type confirmingCommitter struct {
-	connector.Committer[twophase.Committable[Transaction]]
-	connector.Inspector[twophase.Committable[Transaction]]
-	coordinator *coordinator
-	hanging     hangingCheck
-}
-
-// givenCoordinator is a protocol for a committer whose coordinator exists already.
-type givenCoordinator struct {
-	protocol
-	coordinator *coordinator
-}
-
-func (g givenCoordinator) NewCoordinator(connector.CommitterContext) (twophase.Coordinator[Transaction], error) {
-	return g.coordinator, nil
-}
-
-func newConfirmingCommitter(ctx connector.CommitterContext, config *sinkConfig) (connector.Committer[twophase.Committable[Transaction]], error) {
-	coord, err := newCoordinator(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	c, err := twophase.Sink(givenCoordinator{coordinator: coord}).NewCommitter(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &confirmingCommitter{
-		Committer: c, Inspector: c.(connector.Inspector[twophase.Committable[Transaction]]),
-		coordinator: coord, hanging: hangingCheck{txnClient: coord.txnClient, log: ctx.Logger()},
-	}, nil
-}
-
-// Commit commits all transactions before it confirms any, so that none of them times out while a
-// partition has no leader.
-func (c *confirmingCommitter) Commit(ctx context.Context, committables []twophase.Committable[Transaction]) error {
-	txns := make([]Transaction, len(committables))
-	for i := range committables {
-		txns[i] = committables[i].Txn
-	}
-	written, known := c.coordinator.config.written.of(txns)
-	if !known {
-		written = c.hanging.partitions(ctx, txns...)
-	}
-	c.coordinator.committed = nil
-	failed := c.Committer.Commit(ctx, committables)
-	_, err := c.hanging.confirm(ctx, written, kgo.TryCommit, c.coordinator.committed...)
-	return cmp.Or(err, failed)
 }

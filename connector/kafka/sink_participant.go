@@ -28,7 +28,9 @@ type participant struct {
 	ctx     connector.SinkContext
 	encoder *encoder
 	current *openTxn // the transaction being written
-	linger  txnLinger
+	// copies is nil with TwoPhase.
+	copies *copyWriter
+	linger txnLinger
 	// closing owns the goroutines that close the clients of pre-committed transactions.
 	closing sync.WaitGroup
 	// endTxn is the version that ends new transactions, as read at endTxnRead. These fields and txnClient belong
@@ -75,6 +77,11 @@ func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*part
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
+	if c.keepsCopies() {
+		if p.copies, err = newCopyWriter(ctx, o.chunks.limit); err != nil {
+			return nil, errors.Join(err, p.Close())
+		}
+	}
 	p.linger = txnLinger{interval: ctx.CheckpointInterval(), limit: o.chunks.limit}
 	p.endTxn, p.endTxnRead = o.targets.apis.endTxnVersion(), time.Now()
 	return p, nil
@@ -91,7 +98,8 @@ func (p *participant) check() error {
 	if err := p.startTransactional(featureTwoPhase); err != nil {
 		return err
 	}
-	if least := p.ctx.CheckpointInterval() + p.ctx.CheckpointTimeout(); p.config.timeout < least && p.ctx.Subtask() == 0 {
+	mayExpire := p.config.timeout < p.ctx.CheckpointInterval()+p.ctx.CheckpointTimeout()
+	if mayExpire && p.config.twoPhase && p.ctx.Subtask() == 0 {
 		p.ctx.Logger().Warn("the transaction timeout is shorter than the checkpoint interval plus the checkpoint timeout, so a slow checkpoint loses data; raise kafka.TransactionTimeout",
 			"kafka.TransactionTimeout", p.config.timeout, "checkpoint interval", p.ctx.CheckpointInterval(), "checkpoint timeout", p.ctx.CheckpointTimeout())
 	}
@@ -224,6 +232,12 @@ func (p *participant) writeChunk(txn Transaction, c *chunk) error {
 			l.topics[t], l.lastTopic = struct{}{}, t
 		}
 	}
+	if p.copies != nil {
+		if p.failed = p.copies.append(c.records); p.failed != nil {
+			p.chunks.put(c)
+			return p.failed
+		}
+	}
 	l.start.produce(c)
 	return nil
 }
@@ -242,6 +256,12 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	if p.current.producer == nil {
 		return p.failed
 	}
+	if p.copies != nil {
+		// The upload overlaps with the flush of the records and with the marker. PreCommit waits for it.
+		if err := p.copies.log.StartUpload(); err != nil {
+			return fmt.Errorf("kafka sink: copy a transaction: %w", err)
+		}
+	}
 	if err := p.current.start.wait(ctx); err != nil {
 		return p.explain(err)
 	}
@@ -259,6 +279,12 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 		p.release()
 		return Transaction{}, false, nil
 	}
+	if p.copies != nil {
+		var err error
+		if txn.copy, err = p.finishCopy(ctx); err != nil {
+			return Transaction{}, false, err
+		}
+	}
 	wrote, _ := l.produced.producedBy()
 	id, epoch, err := l.client.ProducerID(ctx)
 	if err != nil {
@@ -272,7 +298,7 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 	txn.Epoch = epoch
 	txn.Opened = l.start.began
 	txn.Topics = slices.Sorted(maps.Keys(l.topics))
-	if p.config.witness {
+	if p.config.witness && p.config.twoPhase {
 		if err := p.txnClient.writeCommitProof(ctx, txn); err != nil {
 			return Transaction{}, false, err
 		}
@@ -332,6 +358,9 @@ func (p *participant) release() {
 func (p *participant) Close() error {
 	if p.current != nil {
 		p.release()
+	}
+	if p.copies != nil {
+		p.copies.log.Close()
 	}
 	p.closing.Wait()
 	p.config.written.forget(p)

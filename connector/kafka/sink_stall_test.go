@@ -93,7 +93,7 @@ func TestRetriesAreReported(t *testing.T) {
 			topic := m.topic(1)
 			heal := faultUntil(m.fake, test.key, test.answer)
 			done := make(chan error, 1)
-			go func() { done <- commitOneRecord(m.ctx, Sink(topic, text{}, ExactlyOnce("p"), m.brokers())) }()
+			go func() { done <- commitOneRecord(m.ctx, Sink(topic, text{}, TwoPhase("p"), m.brokers())) }()
 			m.awaitProblem(test.operation, test.cause)
 			heal()
 			m.mustWrite(<-done)

@@ -310,7 +310,7 @@ func TestK13TransactionTimeoutAboveTheBrokerLimit(t *testing.T) {
 	// If the brokers do not report their limit, the first transaction detects the problem.
 	c := newCluster(t)
 	fault(c.fake, kmsg.DescribeConfigs, -1, func(req kmsg.Request) kmsg.Response { return req.ResponseKind() })
-	j := newJob(c, TransactionTimeout(time.Hour))
+	j := newJob(c, twoPhase, TransactionTimeout(time.Hour))
 	j.start(1, nil)
 	err := j.writeOne(0)
 	if err == nil {
@@ -369,7 +369,7 @@ func TestCloseAbortsOnlyTheOpenTransaction(t *testing.T) {
 
 func TestTransactionCodec(t *testing.T) {
 	parallel(t)
-	want := Transaction{"id", 1 << 62, 32766, 5, time.UnixMilli(1234), 15 * time.Minute, []string{"a", "b"}}
+	want := Transaction{ID: "id", ProducerID: 1 << 62, Epoch: 32766, EndTxn: 5, Opened: time.UnixMilli(1234), Timeout: 15 * time.Minute, Topics: []string{"a", "b"}}
 	b, err := transactionCodec{}.Append(nil, want)
 	if err != nil {
 		t.Fatal(err)
@@ -381,7 +381,7 @@ func TestTransactionCodec(t *testing.T) {
 }
 
 func FuzzTransaction(f *testing.F) {
-	b, _ := transactionCodec{}.Append(nil, Transaction{"id", 1, 2, 5, time.UnixMilli(3), time.Second, []string{"t"}})
+	b, _ := transactionCodec{}.Append(nil, Transaction{ID: "id", ProducerID: 1, Epoch: 2, EndTxn: 5, Opened: time.UnixMilli(3), Timeout: time.Second, Topics: []string{"t"}})
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		v, err := transactionCodec{}.Decode(b)

@@ -2,12 +2,14 @@ package kafka
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/encoding/varint"
 )
 
@@ -29,7 +31,13 @@ type Transaction struct {
 	Timeout time.Duration
 	// Topics lists the topics that the transaction has written to.
 	Topics []string
+	// copy is nil unless a sink with ExactlyOnce has pre-committed the transaction.
+	copy *txnCopy
 }
+
+// HasCopy reports whether recovery publishes the transaction's records from a copy if Kafka aborts it. That is true
+// for a transaction of [ExactlyOnce] that was read from a snapshot.
+func (t Transaction) HasCopy() bool { return t.copy != nil }
 
 // String describes the transaction, for messages.
 func (t Transaction) String() string {
@@ -66,7 +74,7 @@ func ParseTransactionalID(id string) (prefix string, name twophase.Name, ok bool
 type transactionCodec struct{}
 
 func (transactionCodec) Format() codec.Format {
-	return codec.Format{ID: "weir.kafka.transaction", Version: 1}
+	return codec.Format{ID: "weir.kafka.transaction", Version: 2}
 }
 
 func (transactionCodec) Append(dst []byte, t Transaction) ([]byte, error) {
@@ -77,7 +85,12 @@ func (transactionCodec) Append(dst []byte, t Transaction) ([]byte, error) {
 	for _, topic := range t.Topics {
 		dst = varint.AppendString(dst, topic)
 	}
-	return dst, nil
+	if !t.HasCopy() {
+		return dst, nil
+	}
+	dst = binary.AppendVarint(varint.AppendString(dst, t.copy.markerTopic), int64(t.copy.previous))
+	log, err := json.Marshal(t.copy.log)
+	return varint.AppendString(dst, string(log)), err
 }
 
 func (transactionCodec) Decode(src []byte) (Transaction, error) {
@@ -93,6 +106,10 @@ func (transactionCodec) Decode(src []byte) (Transaction, error) {
 	for range in.Count() {
 		t.Topics = append(t.Topics, in.Text())
 	}
+	// Version 1 always ends here, like a transaction of TwoPhase.
+	if len(in.Rest) > 0 {
+		t.copy = readCopy(in)
+	}
 	if t.EndTxn != 4 && t.EndTxn != 5 {
 		in.Fail(fmt.Errorf("invalid EndTxn version %d: must be 4 or 5", t.EndTxn))
 	}
@@ -100,4 +117,16 @@ func (transactionCodec) Decode(src []byte) (Transaction, error) {
 		return Transaction{}, fmt.Errorf("kafka transaction: %w", err)
 	}
 	return t, nil
+}
+
+func readCopy(in *varint.Reader) *txnCopy {
+	c := &txnCopy{markerTopic: in.Text(), previous: writeahead.Marker(in.Int64())}
+	err := json.Unmarshal([]byte(in.Text()), &c.log)
+	if err == nil {
+		err = c.log.Validate()
+	}
+	if err != nil {
+		in.Fail(fmt.Errorf("invalid copy: %w", err))
+	}
+	return c
 }

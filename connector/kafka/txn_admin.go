@@ -22,7 +22,7 @@ type ListedTransaction struct {
 	// Transaction identifies the transaction. Its Topics are the topics of Partitions. Its Opened
 	// is the zero time if the brokers do not report a start time.
 	Transaction
-	// Prefix is the argument of ExactlyOnce. Name identifies the lineage, attempt, sink and subtask
+	// Prefix is the argument of ExactlyOnce or TwoPhase. Name identifies the lineage, attempt, sink and subtask
 	// that wrote the transaction.
 	Prefix string
 	Name   twophase.Name
@@ -40,7 +40,8 @@ func (t ListedTransaction) Open() bool {
 }
 
 // Outcome returns the outcome of saved, a transaction from a snapshot, given that t is the current
-// state of its transactional id. The result is "open", "committed", "lost" or "unknown".
+// state of its transactional id. The result is "open", "committed", "unknown", or for an aborted transaction
+// "aborted" if it has a copy and "lost" otherwise.
 func (t ListedTransaction) Outcome(saved Transaction) string {
 	d := kadm.DescribedTransaction{State: t.State, ProducerID: t.ProducerID, ProducerEpoch: t.Epoch}
 	switch outcome(saved, d) {
@@ -49,6 +50,9 @@ func (t ListedTransaction) Outcome(saved Transaction) string {
 	case outcomeCommitted:
 		return "committed"
 	case outcomeAborted:
+		if saved.HasCopy() {
+			return "aborted"
+		}
 		return "lost"
 	}
 	return "unknown"
@@ -115,6 +119,9 @@ func newListed(d kadm.DescribedTransaction, version int16) ListedTransaction {
 // Commit commits a transaction, waiting up to the StartTimeout. The error wraps
 // connector.ErrTransactionLost if the transaction was aborted, and connector.ErrTransactionUnknown
 // if its outcome cannot be determined.
+//
+// The caller must first commit the earlier transactions of the same subtask. With ExactlyOnce, the marker in this
+// transaction would otherwise keep recovery from publishing their copies.
 func (t *Transactions) Commit(ctx context.Context, txn Transaction) error {
 	ctx, cancel := t.config.WithStartTimeout(ctx)
 	defer cancel()

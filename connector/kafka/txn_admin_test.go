@@ -46,7 +46,7 @@ func TestListAndEndTransactions(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		tool := c.transactions()
 		w := watch(c)
-		j := newJob(c, TransactionTimeout(5*time.Minute))
+		j := newJob(c, twoPhase, TransactionTimeout(5*time.Minute))
 		c.transaction(j.topic, "abort", "x") // not a Weir transaction
 		begin := time.Now().Add(-time.Second)
 		j.start(2, nil)

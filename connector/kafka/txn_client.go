@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -265,7 +266,7 @@ func (e *txnClient) resolve(ctx context.Context, t Transaction, cause error) (ag
 	case err != nil:
 		return false, unknownOutcomeError(t, cause, err.Error())
 	case became == outcomeAborted:
-		return false, fmt.Errorf("%w (the commit returned %w); %s", lostError(t, d, time.Now()), cause, lostAdvice)
+		return false, fmt.Errorf("%w (the commit returned %w); %s", lostError(t, d, time.Now()), cause, lostAdvice(t))
 	default:
 		return false, unknownOutcomeError(t, cause, fmt.Sprintf("state %s, producer %d epoch %d", d.State, d.ProducerID, d.ProducerEpoch))
 	}
@@ -301,7 +302,7 @@ func (e *txnClient) inspect(ctx context.Context, t Transaction) error {
 	case err != nil:
 		return fmt.Errorf("outcome of transaction %s: %w", t, client.MarkFatal(err))
 	case became == outcomeAborted:
-		return fmt.Errorf("%w; %s", lostError(t, d, time.Now()), lostAdvice)
+		return fmt.Errorf("%w; %s", lostError(t, d, time.Now()), lostAdvice(t))
 	}
 	return nil
 }
@@ -312,7 +313,12 @@ func (e *txnClient) unknownIDCause() string {
 }
 
 // lostAdvice ends the message about an aborted transaction.
-const lostAdvice = "to prevent such a loss, use the sink's method WriteAhead instead of kafka.ExactlyOnce"
+func lostAdvice(t Transaction) string {
+	if t.HasCopy() {
+		return "start the job, which publishes the transaction's copy"
+	}
+	return "the transaction has no copy; to prevent such a loss, use kafka.ExactlyOnce"
+}
 
 // lostError returns the error for an aborted transaction. The brokers do not abort a transaction on
 // their own before its timeout, so the time indicates the cause.
@@ -387,6 +393,24 @@ func (e *txnClient) describe(ctx context.Context, id string) (d kadm.DescribedTr
 		return cmp.Or(err, d.Err)
 	})
 	return d, err
+}
+
+// awaitControlRecords returns the state of a transactional id once its coordinator has no more control records to
+// write. The state is the zero value if the brokers have forgotten the id.
+func (e *txnClient) awaitControlRecords(ctx context.Context, id string) (kadm.DescribedTransaction, error) {
+	for delay := backoff.New(minPause, e.config.MaxPause); ; {
+		d, err := e.describe(ctx, id)
+		switch {
+		case errors.Is(err, kerr.TransactionalIDNotFound):
+			return kadm.DescribedTransaction{}, nil
+		case err != nil:
+			return d, fmt.Errorf("kafka sink: describe transaction %s: %w", id, client.MarkFatal(err))
+		case !strings.HasPrefix(d.State, "Prepare"):
+			return d, nil
+		case !delay.Wait(ctx):
+			return d, fmt.Errorf("kafka sink: transaction %s is still in state %s: %w", id, d.State, ctx.Err())
+		}
+	}
 }
 
 // abort aborts exactly this transaction, if it is still open.

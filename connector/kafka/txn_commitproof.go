@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
-// Witness makes each transaction write a proof of its commit that outlives the transaction: a
+// Witness makes each transaction of a sink with [TwoPhase] write a proof of its commit that outlives the transaction: a
 // consumer group offset, committed inside the transaction itself. The group id is the transactional
 // id, the offset is the producer epoch, and the offset's metadata is the producer id.
 //
@@ -24,7 +24,8 @@ import (
 // default) and needs the READ permission on the group and on the topic.
 //
 // The option is off by default, because it costs each transaction one request, or two with the
-// first transaction protocol, while the barrier waits. Without ExactlyOnce it has no effect, and the job warns.
+// first transaction protocol, while the barrier waits. Without TwoPhase it has no effect, and the job warns;
+// the markers of ExactlyOnce already prove each commit.
 func Witness() SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.witness = true })
 }
@@ -89,7 +90,7 @@ func (i producerIdentity) proves(t Transaction) bool {
 // hasCommitProof reports whether a proof shows that t was committed. It returns false if there is
 // no proof or the proof cannot be read.
 func (e *txnClient) hasCommitProof(ctx context.Context, t Transaction) bool {
-	if len(t.Topics) == 0 {
+	if len(t.Topics) == 0 || t.HasCopy() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, client.RequestTimeout)

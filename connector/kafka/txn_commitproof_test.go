@@ -49,7 +49,7 @@ func TestRule09WitnessProvesCommitAfterIDIsReused(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		for name, witness := range map[string]bool{"with": true, "without": false} {
 			t.Run(name+" witness", func(t *testing.T) {
-				var opts []SinkOption
+				opts := []SinkOption{twoPhase}
 				if witness {
 					opts = append(opts, Witness())
 				}
@@ -94,7 +94,7 @@ func TestRule09CrashesWithWitness(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		for _, point := range []string{"flushed", "acknowledged", "between two commits", "committed", "next interval"} {
 			t.Run(point, func(t *testing.T) {
-				j := newJob(connect(t, &cluster{T: t, fake: c.fake, servers: c.servers}), Witness())
+				j := newJob(connect(t, &cluster{T: t, fake: c.fake, servers: c.servers}), twoPhase, Witness())
 				j.start(2, nil)
 				j.write(3)
 				restore := j.full()
@@ -116,7 +116,7 @@ func TestRule09CrashesWithWitness(t *testing.T) {
 func TestRule09RefusedWitnessFailsTheTask(t *testing.T) {
 	parallel(t)
 	for _, opts := range []func(*testing.T) *cluster{func(t *testing.T) *cluster { return newCluster(t) }, newV1} {
-		j := newJob(opts(t), Witness())
+		j := newJob(opts(t), twoPhase, Witness())
 		j.start(1, nil)
 		j.write(1)
 		restore := j.full()
@@ -185,7 +185,7 @@ func BenchmarkTransaction(b *testing.B) {
 			if _, err := kadm.NewClient(cl).CreateTopic(b.Context(), 1, 1, nil, topic); err != nil {
 				b.Fatal(err)
 			}
-			s := Sink(topic, text{}, append(opts, ExactlyOnce("bench"), Brokers(server))...)
+			s := Sink(topic, text{}, append(opts, TwoPhase("bench"), Brokers(server))...)
 			ctx := &connectortest.Context{Ctx: b.Context(), LineageID: topic, AttemptNumber: 1, OperatorID: "out", Interval: time.Second, Timeout: time.Second}
 			w, err := s.NewWriter(ctx)
 			if err != nil {

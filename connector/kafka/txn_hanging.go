@@ -28,6 +28,8 @@ import (
 type hangingCheck struct {
 	txnClient *txnClient
 	log       *slog.Logger
+	// beforeCommit, if set, is called before a hanging commit is completed. Its error prevents that.
+	beforeCommit func(ctx context.Context, t Transaction, open kadm.TopicsSet) error
 	// disabled is true once the brokers have refused the check.
 	disabled bool
 }
@@ -108,6 +110,11 @@ func (h *hangingCheck) confirm(ctx context.Context, in kadm.TopicsSet, outcome k
 			}
 			h.log.Warn("the brokers have left an ended transaction open in some partitions, as happens while a partition has no leader; the sink ends it again",
 				"transaction", t.ID, "partitions", partitionNames(partitions), "commit", bool(outcome))
+			if outcome == kgo.TryCommit && h.beforeCommit != nil {
+				if err := h.beforeCommit(ctx, t, partitions); err != nil {
+					return repaired, err
+				}
+			}
 			hanging, repaired = append(hanging, t), true
 			if t.EndTxn >= endTxnV2 && described[t.ID].ProducerEpoch != t.Epoch {
 				t.Epoch++ // The commit has raised the epoch.

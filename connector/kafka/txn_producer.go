@@ -11,13 +11,21 @@ import (
 )
 
 // openTxnProducer creates the client of a transactional id. It does not connect.
-func (p *txnOutput) openTxnProducer(id string, linger time.Duration, opts ...kgo.Opt) (*producer, error) {
-	return p.openProducer(linger, append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout))...)
+func (p *txnOutput) openTxnProducer(id string, linger time.Duration) (*producer, error) {
+	partitioner := markerPartitioner{p.config.markers(), p.targets.options.partitioner}
+	return p.openProducer(linger, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout), kgo.RecordPartitioner(partitioner))
+}
+
+// markerChunk returns a chunk with the record of a marker.
+func (p *txnOutput) markerChunk(key markerKey, value []byte) *chunk {
+	c := p.chunks.get(1)
+	*c.add() = kgo.Record{Topic: p.config.markers(), Partition: markerPartition, Key: []byte(key.String()), Value: value}
+	return c
 }
 
 // beginProducer creates a client and begins its transaction.
-func (p *txnOutput) beginProducer(id string, opts ...kgo.Opt) (pr *producer, identity producerIdentity, err error) {
-	if pr, err = p.openTxnProducer(id, defaultLinger, opts...); err != nil {
+func (p *txnOutput) beginProducer(id string) (pr *producer, identity producerIdentity, err error) {
+	if pr, err = p.openTxnProducer(id, defaultLinger); err != nil {
 		return nil, identity, err
 	}
 	if identity, err = p.begin(pr, id); err != nil {

@@ -121,7 +121,7 @@ func loginCluster(t *testing.T) (*cluster, ClientOption, *atomic.Int64) {
 func TestTwoRefusedLoginsFailNoStep(t *testing.T) {
 	parallel(t)
 	c, login, refuse := loginCluster(t)
-	sink := Sink("t", text{}, ExactlyOnce("p"), c.brokers(), login)
+	sink := Sink("t", text{}, TwoPhase("p"), c.brokers(), login)
 	ctx := &connectortest.Context{Ctx: c.deadline(), LineageID: "l", Interval: time.Second}
 	// step runs something that opens a connection.
 	step := func(name string, do func() error) {

@@ -109,7 +109,7 @@ func (l *requestLog) take() (names []string) {
 func TestOnlyTheCommitFollowsTheFlush(t *testing.T) {
 	t.Parallel()
 	var log requestLog
-	j := newJob(newCluster(t), Client(kgo.WithHooks(&log), kgo.DisableClientMetrics()))
+	j := newJob(newCluster(t), twoPhase, Client(kgo.WithHooks(&log), kgo.DisableClientMetrics()))
 	j.start(1, nil)
 	for range 3 { // The committer finds the coordinator of each id once.
 		j.write(1)
@@ -137,7 +137,7 @@ func TestWritersAndBrokersNameTheSamePartitions(t *testing.T) {
 		j.write(5)
 		held := j.decode(j.checkpoint())
 		txns := []Transaction{held[0].Txn, held[1].Txn}
-		committer := j.committer.(*confirmingCommitter)
+		committer := j.committer.(*committer)
 		written := committer.coordinator.config.written
 		got, _ := written.of(txns)
 		wantValues(t, partitionNames(got), partitionNames(committer.hanging.partitions(j.deadline(), txns...))...)

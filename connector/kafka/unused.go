@@ -24,16 +24,12 @@ func (c *sourceConfig) declareFunc(source any) abilities {
 // declare gives a TopicSink the build warnings of the options that need transactions. A WriteAheadSink is another
 // type, and does not inherit them.
 func (c *sinkConfig) declare(sink any) abilities {
-	if c.delivery == connector.ExactlyOnce {
-		return abilities{}
-	}
-	const noEffect = " has no effect on a sink without transactions; add kafka.ExactlyOnce, or remove the option"
 	var private ability.Private
-	if c.witness {
-		private.Warnings = append(private.Warnings, "kafka.Witness"+noEffect)
+	if c.witness && !c.twoPhase {
+		private.Warnings = append(private.Warnings, "kafka.Witness has no effect without kafka.TwoPhase; remove the option")
 	}
-	if c.timeout != defaultTransactionTimeout {
-		private.Warnings = append(private.Warnings, "kafka.TransactionTimeout"+noEffect)
+	if c.timeout != defaultTransactionTimeout && c.delivery != connector.ExactlyOnce {
+		private.Warnings = append(private.Warnings, "kafka.TransactionTimeout has no effect on a sink without transactions; add kafka.ExactlyOnce, or remove the option")
 	}
 	return ability.Declare(sink, private)
 }

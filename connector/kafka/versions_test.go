@@ -18,7 +18,7 @@ func TestExactlyOnceOnKafka3(t *testing.T) {
 	parallel(t)
 	for name, versions := range map[string]*kversion.Versions{"3.0": kversion.V3_0_0(), "3.7": kversion.V3_7_0()} {
 		t.Run(name, func(t *testing.T) {
-			j := newJob(newCluster(t, kfake.MaxVersions(versions)), Witness())
+			j := newJob(newCluster(t, kfake.MaxVersions(versions)), twoPhase, Witness())
 			j.start(1, nil)
 			for range 4 {
 				j.write(1)

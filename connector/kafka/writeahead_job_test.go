@@ -162,7 +162,7 @@ func (j *logJob) crashInPublish(s *WriteAheadSink[string], committables []writea
 // produceAll writes the records and the marker of a batch, and leaves the transaction open.
 func (j *logJob) produceAll(s *publishSession, b *logBatch) {
 	j.Helper()
-	j.mustWrite(errors.Join(s.produceRecords(b), s.produceMarker(b.Marker)))
+	j.mustWrite(errors.Join(s.produceRecords(b.Encoded), s.produceMarker(b.Marker)))
 }
 
 // wantPublished checks the committed values of the job's topic once no transaction is open in it.

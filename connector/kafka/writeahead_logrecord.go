@@ -23,14 +23,27 @@ func (logRecordCodec) DeadLetterOption() string { return "kafka.DeadLetterTopic"
 
 func (logRecordCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.record", Version: 1} }
 
+// checkRecordFormat returns a fatal error unless logRecordCodec has written a log in this format.
+func checkRecordFormat(f codec.Format) error {
+	if own := (logRecordCodec{}).Format(); f.ID != own.ID || f.Version != own.Version {
+		return connector.Fatal(fmt.Errorf("kafka sink: the write-ahead log holds records in format %s version %d, but the sink reads %s version %d; "+
+			"run the previous version of the job until it has published the log, and suspend it", f.ID, f.Version, own.ID, own.Version))
+	}
+	return nil
+}
+
 func (logRecordCodec) Append(dst []byte, r *kgo.Record) ([]byte, error) {
+	return appendLogRecord(dst, r), nil
+}
+
+func appendLogRecord(dst []byte, r *kgo.Record) []byte {
 	dst = binary.AppendVarint(varint.AppendString(dst, r.Topic), int64(r.Partition))
 	dst = appendNullable(appendNullable(dst, r.Key), r.Value)
 	dst = binary.AppendVarint(dst, int64(len(r.Headers)))
 	for _, h := range r.Headers {
 		dst = appendNullable(varint.AppendString(dst, h.Key), h.Value)
 	}
-	return dst, nil
+	return dst
 }
 
 func (logRecordCodec) Decode(src []byte) (*kgo.Record, error) {

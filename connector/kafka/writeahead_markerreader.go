@@ -17,7 +17,7 @@ const firstMarkerWindow = 1024
 
 // read returns the marker under a key, or 0 if there is none, and the search that has found it. The
 // result reflects every transaction that had ended before the call.
-func (m markerTopic) read(ctx context.Context, key writeahead.Key) (writeahead.Marker, markerSearch, error) {
+func (m markerTopic) read(ctx context.Context, key markerKey) (writeahead.Marker, markerSearch, error) {
 	search, err := m.search(ctx, key.String())
 	if err != nil || search.committed == nil {
 		return 0, search, m.explain(err)
@@ -29,9 +29,10 @@ func (m markerTopic) read(ctx context.Context, key writeahead.Key) (writeahead.M
 	return value.Marker, search, m.explain(err)
 }
 
-func (m markerTopic) search(ctx context.Context, key string) (search markerSearch, err error) {
+// locate returns a reader of the partition that holds the markers.
+func (m markerTopic) locate(ctx context.Context) (*partitionReader, error) {
 	var readers []partitionReader
-	err = m.config.Await(ctx, "looking up the Kafka marker topic", func(ctx context.Context) (err error) {
+	err := m.config.Await(ctx, "looking up the Kafka marker topic", func(ctx context.Context) (err error) {
 		readers, err = locatePartitions(ctx, m.config, m.admin, m.name, func(p int32) bool { return p == markerPartition })
 		if err == nil && len(readers) == 0 {
 			return kerr.UnknownTopicOrPartition
@@ -39,9 +40,16 @@ func (m markerTopic) search(ctx context.Context, key string) (search markerSearc
 		return err
 	})
 	if err != nil {
+		return nil, err
+	}
+	return &readers[0], nil
+}
+
+func (m markerTopic) search(ctx context.Context, key string) (search markerSearch, err error) {
+	r, err := m.locate(ctx)
+	if err != nil {
 		return search, err
 	}
-	r := readers[0]
 	if r.start == r.end {
 		// A missing Read permission must show at the first start, not at the first recovery.
 		_, err := r.fetch(ctx, r.end)

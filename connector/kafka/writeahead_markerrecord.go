@@ -3,6 +3,7 @@ package kafka
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/newer"
@@ -10,8 +11,11 @@ import (
 
 const markerVersion = 1
 
+// markerKey is the key of a marker: a writeahead.Key or a subtaskKey.
+type markerKey = fmt.Stringer
+
 // markerValue is the value of a record in the marker topic; see docs/internals/format/kafka-write-ahead.md.
-// The key of the record is the string of its writeahead.Key.
+// The key of the record is the string of its markerKey.
 type markerValue struct {
 	Version int               `json:"version"`
 	Marker  writeahead.Marker `json:"marker"`
@@ -45,6 +49,6 @@ func decodeMarker(data []byte) (v markerValue, err error) {
 // writeAheadID returns the transactional id that publishes under a key. Its last part is not a
 // number, so ParseTransactionalID rejects it, and neither a two-phase sink nor a tool ends its
 // transactions.
-func writeAheadID(prefix string, key writeahead.Key) string {
+func writeAheadID(prefix string, key markerKey) string {
 	return prefix + "." + key.String() + ".write-ahead"
 }

@@ -23,7 +23,7 @@ func (j *logJob) commitInPart(stored []writeahead.Committable, records kgo.Trans
 	j.Helper()
 	j.crashInPublish(j.sink(), stored, func(s *publishSession, b *logBatch) {
 		cl := s.producer.client
-		j.mustWrite(errors.Join(s.produceRecords(b), cl.EndTransaction(j.deadline(), records),
+		j.mustWrite(errors.Join(s.produceRecords(b.Encoded), cl.EndTransaction(j.deadline(), records),
 			cl.BeginTransaction(), s.produceMarker(b.Marker), cl.EndTransaction(j.deadline(), !records)))
 	})
 }

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,16 +26,25 @@ type publisher struct {
 	// hanging and topics outlive the sessions, which share them.
 	hanging hangingCheck
 	topics  kadm.TopicsSet
+	// checking is held while records are checked. The publishers of one committer share it, because the engine sets
+	// the bad records of a committer aside one at a time.
+	checking *sync.Mutex
 }
 
-// openPublisher checks the brokers and the marker topic.
-func openPublisher(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (writeahead.Publisher[*kgo.Record], error) {
-	p := &publisher{committer: committer, config: c, hanging: hangingCheck{log: committer.Logger()}}
-	for _, topic := range []string{c.markerTopic, c.topic, c.deadLetterTopic} {
+// newPublisher does not connect.
+func newPublisher(committer connector.CommitterContext, c *sinkConfig, checking *sync.Mutex) *publisher {
+	p := &publisher{committer: committer, config: c, hanging: hangingCheck{log: committer.Logger()}, checking: checking}
+	for _, topic := range []string{c.markers(), c.topic, c.deadLetterTopic} {
 		if topic != "" {
 			p.topics.Add(topic)
 		}
 	}
+	return p
+}
+
+// openPublisher checks the brokers and the marker topic.
+func openPublisher(ctx context.Context, committer connector.CommitterContext, c *sinkConfig) (writeahead.Publisher[*kgo.Record], error) {
+	p := newPublisher(committer, c, new(sync.Mutex))
 	err := p.inSession(ctx, func(s *publishSession) error {
 		s.markers.warnOfFewReplicas(ctx, committer.Logger(), c.topic)
 		return nil
@@ -56,6 +66,7 @@ func (p *publisher) inSession(ctx context.Context, fn func(*publishSession) erro
 		// The check replaces its client after a network error, and the session must keep its own.
 		p.hanging.txnClient = newTxnClient(&p.session.config.Config)
 		p.session.hanging, p.session.topics = &p.hanging, p.topics
+		p.session.checking = p.checking
 	}
 	stop := context.AfterFunc(ctx, p.session.cancel)
 	if isNew {
@@ -87,9 +98,8 @@ func (p *publisher) Marker(ctx context.Context, key writeahead.Key) (m writeahea
 }
 
 func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[*kgo.Record]) error {
-	if own := (logRecordCodec{}).Format(); b.Format.ID != own.ID || b.Format.Version != own.Version {
-		return connector.Fatal(fmt.Errorf("kafka sink: the write-ahead log holds records in format %s version %d, but the sink reads %s version %d; "+
-			"run the previous version of the job until it has published the log, and suspend it", b.Format.ID, b.Format.Version, own.ID, own.Version))
+	if err := checkRecordFormat(b.Format); err != nil {
+		return err
 	}
 	return p.inSession(ctx, func(s *publishSession) error {
 		if s.producer == nil || s.key != b.Key {
@@ -100,7 +110,7 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[*kgo.Record
 		if s.marker != b.Previous {
 			return fmt.Errorf("kafka sink: the marker %s is %d instead of %d; another process of the job may have published", b.Key, s.marker, b.Previous)
 		}
-		return s.publish(b)
+		return s.publish(b.Encoded, b.Marker)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -37,6 +38,8 @@ type publishSession struct {
 	cancel  context.CancelFunc
 	decoder logRecordDecoder
 	hanging *hangingCheck
+	// checking is publisher.checking.
+	checking *sync.Mutex
 	// topics holds the topics that the sink names or has written to, without partitions. No
 	// transaction of the producer is hanging in them while it writes.
 	topics kadm.TopicsSet
@@ -45,8 +48,10 @@ type publishSession struct {
 	// brokers accept its identity, the stored marker is marker.
 	producer *producer
 	identity producerIdentity
-	key      writeahead.Key
+	key      markerKey
 	marker   writeahead.Marker
+	// markedByOperator is true if the newest record of the key was written outside a transaction.
+	markedByOperator bool
 	// opened is when the current transaction got its first record, or zero if it has none.
 	opened time.Time
 	// offsets locates the records of the current transaction.
@@ -81,21 +86,20 @@ func (s *publishSession) connect() error {
 	if err := s.startTransactional(featureTransactions); err != nil {
 		return err
 	}
-	s.markers = markerTopic{s.config.markerTopic, &s.config.Config, s.targets.admin}
+	s.markers = markerTopic{s.config.markers(), &s.config.Config, s.targets.admin}
 	return s.markers.ensure(s.ctx.Context(), s.config.topic)
 }
 
 // claim initializes the transactional id of a key with a new producer, and then reads and checks
 // the marker. The initialization fences all other producers of the id, and returns only when their
 // last transaction is committed or aborted.
-func (s *publishSession) claim(key writeahead.Key) (err error) {
+func (s *publishSession) claim(key markerKey) (err error) {
 	s.closeProducer()
 	ctx, id := s.ctx.Context(), writeAheadID(s.config.prefix, key)
 	if err := s.hanging.confirmLastCommit(ctx, id, s.topics); err != nil {
 		return err
 	}
-	partitioner := kgo.RecordPartitioner(markerPartitioner{s.markers.name, s.targets.options.partitioner})
-	if s.producer, s.identity, err = s.beginProducer(id, partitioner); err != nil {
+	if s.producer, s.identity, err = s.beginProducer(id); err != nil {
 		return err
 	}
 	killpoint.Reach("kafkalog.fenced")
@@ -112,6 +116,7 @@ func (s *publishSession) claim(key writeahead.Key) (err error) {
 	if s.marker, search, err = s.markers.read(ctx, key); err != nil {
 		return err
 	}
+	s.markedByOperator = search.newest != nil && !search.newest.Attrs.IsTransactional()
 	return s.checkLastBatch(ctx, search)
 }
 
@@ -123,11 +128,14 @@ func (s *publishSession) transaction() Transaction {
 	}
 }
 
+// encodedBatch calls fn with each record of a batch of the log, like writeahead.Batch.Encoded.
+type encodedBatch func(ctx context.Context, fn func(record []byte, timestamp int64) error) error
+
 // publish writes the records and the marker of a batch in one transaction.
-func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
-	err := s.produceRecords(b)
+func (s *publishSession) publish(batch encodedBatch, marker writeahead.Marker) error {
+	err := s.produceRecords(batch)
 	if err == nil {
-		err = s.produceMarker(b.Marker)
+		err = s.produceMarker(marker)
 	}
 	txn := s.transaction()
 	var written kadm.TopicsSet
@@ -141,7 +149,8 @@ func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
 		s.abort()
 		return err
 	}
-	s.marker, s.opened = b.Marker, time.Time{}
+	s.marker, s.markedByOperator = marker, false
+	s.opened = time.Time{}
 	repaired, err := s.hanging.confirm(s.ctx.Context(), written, kgo.TryCommit, txn)
 	if err != nil {
 		return err
@@ -154,10 +163,10 @@ func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
 }
 
 // produceRecords returns when all records of the batch are acknowledged.
-func (s *publishSession) produceRecords(b *writeahead.Batch[*kgo.Record]) error {
+func (s *publishSession) produceRecords(batch encodedBatch) error {
 	s.offsets = s.producer.produced.beginBatch()
 	c, size := s.chunks.get(publishChunkRecords), 0
-	err := b.Encoded(s.ctx.Context(), func(data []byte, timestamp int64) error {
+	err := batch(s.ctx.Context(), func(data []byte, timestamp int64) error {
 		r := c.add()
 		if err := s.decoder.decode(r, data); err != nil {
 			return &connector.RecordError{Key: string(r.Key), EventTime: timestamp, Err: fmt.Errorf("decode it from the write-ahead log: %w; run the version of Weir that wrote the log", err)}
@@ -188,7 +197,10 @@ func (s *publishSession) produceChunk(c *chunk) error {
 	if err := s.explain(s.producer.produced.failure()); err != nil {
 		return err
 	}
-	if err := s.checkChunk(c, nil); err != nil {
+	s.checking.Lock()
+	err := s.checkChunk(c, nil)
+	s.checking.Unlock()
+	if err != nil {
 		return err
 	}
 	for i := range c.records {
@@ -236,9 +248,7 @@ func (s *publishSession) produceMarker(m writeahead.Marker) error {
 	if err != nil {
 		return err
 	}
-	c := s.chunks.get(1)
-	*c.add() = kgo.Record{Topic: s.markers.name, Partition: markerPartition, Key: []byte(s.key.String()), Value: value}
-	s.send(c)
+	s.send(s.markerChunk(s.key, value))
 	return s.markers.explain(s.explain(s.flush()))
 }
 
@@ -312,7 +322,7 @@ func (s *publishSession) addRemedy(err error) error {
 	case s.ctx.Context().Err() != nil:
 		return err
 	case !s.opened.IsZero() && age >= s.config.timeout:
-		return fmt.Errorf("%w; the transaction took %v, but kafka.TransactionTimeout is %v; nothing is lost, and if this repeats, raise the timeout or pass a lower writeahead.MaxBatchBytes to WriteAhead",
+		return fmt.Errorf("%w; the transaction took %v, but kafka.TransactionTimeout is %v; nothing is lost, and if this repeats, raise the timeout or, with WriteAhead, pass a lower writeahead.MaxBatchBytes",
 			err, age.Round(time.Millisecond), s.config.timeout)
 	case isTxnEnded(err):
 		return fmt.Errorf("%w; another process of the job has used the transactional id, or the id has expired; nothing is lost", err)
@@ -329,6 +339,7 @@ func (s *publishSession) abort() {
 	if s.opened.IsZero() {
 		return
 	}
+	s.opened = time.Time{}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx.Context()), abortTimeout)
 	defer cancel()
 	if err := s.txnClient.abort(ctx, txn); err != nil {

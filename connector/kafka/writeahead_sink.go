@@ -14,7 +14,7 @@ import (
 
 const (
 	defaultMarkerTopic = "weir-markers"
-	// defaultTransactionBytes keeps a transaction of a WriteAheadSink far below its timeout.
+	// defaultTransactionBytes keeps a transaction that publishes from a log far below its timeout.
 	defaultTransactionBytes = 64 << 20
 )
 
@@ -26,7 +26,7 @@ type WriteAheadSink[T any] struct {
 	log    *writeahead.Sink[*kgo.Record]
 }
 
-// WriteAhead returns an exactly-once sink that loses no records in an outage of any length. The sink
+// WriteAhead returns an exactly-once sink whose transactions stay open only while it publishes them. The sink
 // stores its records in the job's checkpoint storage. When their checkpoint is complete, one
 // producer publishes them in a short transaction, together with a marker in the [MarkerTopic].
 // Consumers must use the read_committed isolation level.
@@ -40,7 +40,7 @@ type WriteAheadSink[T any] struct {
 //
 // Each record is checked against its topic when it is stored, and again when it is published. A
 // record that cannot be written causes a [*connector.RecordError], unless the sink has
-// [SkipUnwritable] or DeadLetterTopic. A sink that has ExactlyOnce, [AtLeastOnce], [NoGuarantee] or
+// [SkipUnwritable] or DeadLetterTopic. A sink that has ExactlyOnce, [TwoPhase], [AtLeastOnce], [NoGuarantee] or
 // [Witness] ends the job at its start.
 func (s *TopicSink[T]) WriteAhead(prefix string, opts ...writeahead.Option) *WriteAheadSink[T] {
 	w := &WriteAheadSink[T]{topics: *s}
@@ -53,19 +53,16 @@ func (s *TopicSink[T]) WriteAhead(prefix string, opts ...writeahead.Option) *Wri
 // newLogSink completes c for write-ahead delivery and returns the sink of its encoded records.
 func newLogSink(c *sinkConfig, prefix string, opts []writeahead.Option) *writeahead.Sink[*kgo.Record] {
 	c.writeAhead, c.prefix = true, prefix
-	if c.markerTopic == "" {
-		c.markerTopic = defaultMarkerTopic
-	}
 	open := func(ctx context.Context, committer connector.CommitterContext) (writeahead.Publisher[*kgo.Record], error) {
 		return openPublisher(ctx, committer, c)
 	}
 	return writeahead.New(logRecordCodec{}, open, slices.Concat([]writeahead.Option{writeahead.MaxBatchBytes(defaultTransactionBytes)}, opts)...)
 }
 
-// MarkerTopic sets the topic in which a sink with [TopicSink.WriteAhead] records how far its log is
+// MarkerTopic sets the topic in which a sink with [ExactlyOnce] or [TopicSink.WriteAhead] records what it has
 // published. The default is "weir-markers". Any number of jobs can share the topic. The sink creates
-// the topic if it does not exist; an existing topic must have cleanup.policy=compact. Without
-// WriteAhead, the option ends the job at its start.
+// the topic if it does not exist; an existing topic must have cleanup.policy=compact. With
+// another delivery, the option ends the job at its start.
 func MarkerTopic(name string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.markerTopic = name

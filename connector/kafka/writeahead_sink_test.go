@@ -111,7 +111,7 @@ func TestWriteAheadRejectsContradictoryOptions(t *testing.T) {
 	plain := Sink(j.topic, text{}, j.options()...)
 	plain.WriteAhead("p") // It must not change the receiver.
 	_, err := plain.NewWriter(j.attempt())
-	expect.Error(t, err, "kafka.MarkerTopic has no effect without WriteAhead")
+	expect.Error(t, err, "kafka.MarkerTopic has no effect without ExactlyOnce or WriteAhead")
 	wantFatal(t, err, true)
 
 	s := j.sink(TransactionTimeout(time.Hour))
@@ -262,9 +262,9 @@ func TestWriteAheadACLs(t *testing.T) {
 	})
 }
 
-func TestLostTransactionPointsToWriteAhead(t *testing.T) {
+func TestLostTransactionPointsToExactlyOnce(t *testing.T) {
 	parallel(t)
-	j := newJob(newCluster(t))
+	j := newJob(newCluster(t), twoPhase)
 	j.start(1, nil)
 	j.write(1)
 	j.checkpoint()
@@ -273,7 +273,7 @@ func TestLostTransactionPointsToWriteAhead(t *testing.T) {
 	txn := j.pending[0].Txn
 	fault(j.fake, kmsg.EndTxn, 1, endTxn(kerr.InvalidTxnState))
 	fault(j.fake, kmsg.DescribeTransactions, 1, describeTransactions("CompleteAbort", txn.ProducerID, txn.Epoch+1, 0))
-	expect.Error(t, tool.Commit(j.deadline(), txn), "transaction lost", "WriteAhead")
+	expect.Error(t, tool.Commit(j.deadline(), txn), "transaction lost", "use kafka.ExactlyOnce")
 }
 
 // The suite checks for leaked goroutines, so it cannot run in parallel with other tests.

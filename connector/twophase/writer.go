@@ -63,6 +63,12 @@ type transactor[C any] interface {
 	Close() error
 }
 
+// barrierListener is a Participant of one of Weir's own connectors, which writes the id of the checkpoint into the
+// transaction.
+type barrierListener interface {
+	BeforePreCommit(checkpoint int64)
+}
+
 func (w *transactions[C]) begin() error {
 	w.name = Name{
 		Lineage:  w.ctx.Lineage(),
@@ -94,6 +100,9 @@ func (w *transactions[C]) flush(ctx context.Context) error {
 func (w *transactions[C]) preCommit(checkpoint int64) ([]Committable[C], error) {
 	if !w.open {
 		return nil, nil
+	}
+	if listener, ok := w.participant.(barrierListener); ok {
+		listener.BeforePreCommit(checkpoint)
 	}
 	txn, ok, err := w.participant.PreCommit(w.ctx.Context(), w.txn)
 	if err != nil {

@@ -62,8 +62,8 @@ func build(job *stream.Job, servers client) {
 		stream.AsyncFailuresTo(failed))
 	dead := stream.Map(stream.SideOutput(delivered, failed), deadLetter)
 
-	stream.To(delivered, "delivered", kafka.MessageSink("delivered", keys, values).WriteAhead("webhooks"))
-	stream.To(dead, "dead-letters", kafka.MessageSink("dead-letters", keys, values).WriteAhead("webhooks"))
+	stream.To(delivered, "delivered", kafka.MessageSink("delivered", keys, values, kafka.ExactlyOnce("webhooks")))
+	stream.To(dead, "dead-letters", kafka.MessageSink("dead-letters", keys, values, kafka.ExactlyOnce("webhooks")))
 }
 
 // deadLetter returns the message of a failure, with the error in a further header.

@@ -28,7 +28,7 @@ var plainLabels = []string{
 	// The local copy.
 	"copy.read", "copy.missed", "copy.written", "copy.sweep",
 	// A transaction and its pre-commit.
-	"transaction.begin", "transaction.begun", "kafka.open", "kafka.opened", "precommit.flush", "precommit.flushed", "precommit.done",
+	"transaction.begin", "transaction.begun", "kafka.open", "kafka.opened", "kafkacopy.marked", "precommit.flush", "precommit.flushed", "precommit.done",
 	// A snapshot.
 	"snapshot.trigger", "snapshot.write", "snapshot.written", "snapshot.ack",
 	"metadata.store", "metadata.stored", "metadata.reread",
@@ -38,7 +38,7 @@ var plainLabels = []string{
 	"mark.begin", "mark.end",
 	// The steps of a commit that only one kind of sink has.
 	"writeahead.recorded", "kafkalog.fenced", "kafkalog.produced", "jetstream.staged", "jetstream.committed", "filesink.recorded", "filesink.placed",
-	"filesink.complete", "filesink.marked",
+	"kafkacopy.confirmed", "kafkacopy.aborted", "kafkacopy.published", "filesink.complete", "filesink.marked",
 	// The end of the job.
 	"job.ended",
 }

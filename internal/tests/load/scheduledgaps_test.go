@@ -75,17 +75,6 @@ func TestScheduledRunReadsARecreatedTopicOfAPattern(t *testing.T) {
 	}
 }
 
-func TestScheduledRunWarnsOfKafkaTransactions(t *testing.T) {
-	s := newSeries(t, "WriteAhead instead")
-	s.run(func(j *stream.Job) numbers {
-		in := stream.From(j, "a", s.topic("a"))
-		stream.To(in, "transactions", s.keyedSink(kafka.ExactlyOnce("transactions")))
-		stream.To(in, "log", s.keyedSink().WriteAhead("log"))
-		return in
-	})
-	s.wantWarnings(1)
-}
-
 func TestDowntimeBeyondATimeToLiveCausesAWarning(t *testing.T) {
 	s := newSeries(t, "longer than a time to live")
 	build := func(j *stream.Job) numbers {
