@@ -37,10 +37,12 @@ type transactionFlags struct {
 	servers, dir, job   string
 	prefix, lineage, id string
 	timeout             time.Duration
-	all, yes            bool
-	acceptLoss          bool
-	acceptDuplicates    bool
-	output              string
+	// commit is true for the command commit.
+	commit           bool
+	all, yes         bool
+	acceptLoss       bool
+	acceptDuplicates bool
+	output           string
 }
 
 func (p *Program) transactions(ctx context.Context, args []string) error {
@@ -53,7 +55,7 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	connection.declare(f)
 	f.text(&t.dir, "checkpoint-dir", "DIR", "The checkpoint directory, or the directory of one job in it.")
 	f.text(&t.job, "job", "NAME", "Select the transactions of this job in the checkpoint directory.")
-	f.text(&t.prefix, "prefix", "P", "Select the transactions with this prefix (the argument of kafka.ExactlyOnce).")
+	f.text(&t.prefix, "prefix", "P", "Select the transactions with this prefix (the argument of kafka.ExactlyOnce or kafka.TwoPhase).")
 	f.text(&t.lineage, "lineage", "L", "Select the transactions of this lineage.")
 	f.text(&t.id, "id", "ID", "Select the transaction with this transactional id.")
 	f.DurationVar(&t.timeout, "timeout", t.timeout, "")
@@ -69,11 +71,11 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	}
 	if help || command != "list" {
 		f.boolean(&t.yes, "yes", "For commit and abort: do not ask for confirmation.")
-		f.boolean(&t.acceptLoss, "accept-loss", "For abort: also abort transactions that a snapshot lists or may list. Their output is permanently lost.")
+		f.boolean(&t.acceptLoss, "accept-loss", "For abort: also abort transactions that a snapshot lists or may list, and that are not known to have a copy. For commit: also commit transactions that follow an uncommitted one. Output is permanently lost.")
 		f.boolean(&t.acceptDuplicates, "accept-duplicates", "For commit: also commit transactions that no snapshot is known to list. If the job is restarted, their output is published twice.")
 	}
 	operands, proceed, err := f.parse(p.Stdout, args[1:])
-	t.output = f.output
+	t.output, t.commit = f.output, command == "commit"
 	switch {
 	case err != nil || !proceed:
 		return err
@@ -91,7 +93,7 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	if command == "list" {
 		return p.listTransactions(ctx, t)
 	}
-	return p.endTransactions(ctx, t, command == "commit")
+	return p.endTransactions(ctx, t)
 }
 
 // txnScan is the result of querying the brokers and reading the checkpoint directory.
@@ -129,7 +131,7 @@ func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, di
 			(t.job == "" || known.jobs[n.Lineage] != nil || known.unclaimed[n.Lineage] != nil)
 	}
 	var err error
-	p.listed, err = tool.List(ctx, t.all || dir != nil || t.id != "", func(prefix string, n twophase.Name) bool { return selected(t.id, prefix, n) })
+	p.listed, err = tool.List(ctx, t.all || t.commit || dir != nil || t.id != "", func(prefix string, n twophase.Name) bool { return selected(t.id, prefix, n) })
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +150,11 @@ func (t transactionFlags) find(ctx context.Context, tool *kafka.Transactions, di
 		return nil, fmt.Errorf("the brokers at %s know no transaction of an exactly-once sink with id %q", t.servers, t.id)
 	}
 	sortEntries(p.entries)
+	for i, e := range p.entries {
+		if t.commit && e.Open() {
+			p.entries[i].predecessors = known.predecessors(e, p.listed)
+		}
+	}
 	return p, nil
 }
 
@@ -184,7 +191,7 @@ func (p *Program) listTransactions(ctx context.Context, t transactionFlags) erro
 
 // endTransactions commits or aborts the selected transactions. If any of them needs a flag that is
 // missing, the whole command is refused. Otherwise each is tried, even after a failure.
-func (p *Program) endTransactions(ctx context.Context, t transactionFlags, commit bool) error {
+func (p *Program) endTransactions(ctx context.Context, t transactionFlags) error {
 	if t.id == "" && t.lineage == "" && t.prefix == "" && t.job == "" {
 		return misuse("select transactions with --id, --lineage, --prefix or --job")
 	}
@@ -214,14 +221,15 @@ func (p *Program) endTransactions(ctx context.Context, t transactionFlags, commi
 			return err
 		}
 	}
-	todo := slices.DeleteFunc(slices.Clone(found.entries), func(e txnInfo) bool { return !e.endable(commit) })
+	todo := slices.DeleteFunc(slices.Clone(found.entries), func(e txnInfo) bool { return !e.endable(t.commit) })
+	sortForCommit(todo)
 	if len(todo) == 0 {
 		fmt.Fprintln(p.Stderr, "No matching transaction is open.")
 		err = p.results(t, nil)
 	} else {
-		err = p.confirmAndEnd(ctx, t, tool, todo, commit)
+		err = p.confirmAndEnd(ctx, t, tool, todo)
 	}
-	if commit && dir != nil && !errors.Is(err, errNothingDone) {
+	if t.commit && dir != nil && !errors.Is(err, errNothingDone) {
 		err = errors.Join(err, p.writeCommitMarkers(ctx, dir, found, todo))
 	}
 	return err
@@ -230,15 +238,15 @@ func (p *Program) endTransactions(ctx context.Context, t transactionFlags, commi
 // errNothingDone means that the command was refused or not confirmed.
 var errNothingDone = errors.New("nothing was done")
 
-func (p *Program) confirmAndEnd(ctx context.Context, t transactionFlags, tool *kafka.Transactions, todo []txnInfo, commit bool) error {
-	p.writePlan(todo, commit)
-	if missing := t.missing(todo, commit); missing != "" {
+func (p *Program) confirmAndEnd(ctx context.Context, t transactionFlags, tool *kafka.Transactions, todo []txnInfo) error {
+	p.writePlan(todo, t.commit)
+	if missing := t.missing(todo); missing != "" {
 		return fmt.Errorf("refused, and %w: add %s to accept the consequences, or select other transactions", errNothingDone, missing)
 	}
-	if !t.yes && !p.confirmed(ctx, verb(commit)+" "+humanize.Count(len(todo), "transaction")) {
+	if !t.yes && !p.confirmed(ctx, verb(t.commit)+" "+humanize.Count(len(todo), "transaction")) {
 		return errNothingDone
 	}
-	return p.end(ctx, t, tool, todo, commit)
+	return p.end(ctx, t, tool, todo)
 }
 
 // endable reports whether the command applies to the transaction. It does if the transaction is
@@ -310,9 +318,9 @@ func withCopies(jobs []string, claimants map[string][]string) []string {
 }
 
 // missing returns the flag that the commit or abort needs and that was not given, or "".
-func (t transactionFlags) missing(all []txnInfo, commit bool) string {
+func (t transactionFlags) missing(all []txnInfo) string {
 	for _, e := range all {
-		if need := e.requiredFlag(commit); need == "--accept-loss" && !t.acceptLoss || need == "--accept-duplicates" && !t.acceptDuplicates {
+		if need := e.requiredFlag(t.commit); need == "--accept-loss" && !t.acceptLoss || need == "--accept-duplicates" && !t.acceptDuplicates {
 			return need
 		}
 	}
@@ -346,20 +354,26 @@ func verb(commit bool) string {
 
 // end commits or aborts each transaction. It uses the producer id and epoch from the snapshot if
 // one lists the transaction, and otherwise the values that the brokers listed.
-func (p *Program) end(ctx context.Context, t transactionFlags, tool *kafka.Transactions, all []txnInfo, commit bool) error {
+func (p *Program) end(ctx context.Context, t transactionFlags, tool *kafka.Transactions, all []txnInfo) error {
 	var errs []error
 	act, done := tool.Abort, "aborted"
-	if commit {
+	if t.commit {
 		act, done = tool.Commit, "committed"
 	}
+	ended := map[identity]bool{}
 	for i := range all {
 		e := &all[i]
 		txn := e.Transaction
 		if e.saved != nil {
 			txn = *e.saved
 		}
+		err := e.checkPredecessors(ended)
+		if err == nil || t.acceptLoss {
+			err = act(ctx, txn)
+		}
 		e.result = done
-		if err := act(ctx, txn); err != nil {
+		ended[identityOf(txn)] = err == nil
+		if err != nil {
 			errs = append(errs, err)
 			e.result = "failed: " + err.Error()
 		}

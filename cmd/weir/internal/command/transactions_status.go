@@ -45,6 +45,8 @@ type txnInfo struct {
 	outcome string
 	// newest is true if the transaction belongs to the job's newest attempt.
 	newest bool
+	// predecessors are the transactions that must be committed first; see txnIndex.predecessors.
+	predecessors []identity
 	// result is "committed", "aborted" or the error if this run tried to end the transaction, and
 	// empty otherwise.
 	result string
@@ -52,10 +54,11 @@ type txnInfo struct {
 
 // snapshotTxn is a transaction that a snapshot lists.
 type snapshotTxn struct {
-	txn  kafka.Transaction
-	name twophase.Name
-	job  string
-	snap *recovery.TimelineSnapshot
+	txn        kafka.Transaction
+	checkpoint int64
+	name       twophase.Name
+	job        string
+	snap       *recovery.TimelineSnapshot
 }
 
 // identity distinguishes successive transactions that share a transactional id.
@@ -162,7 +165,7 @@ func (r *txnIndex) addSnapshot(job string, s *recovery.TimelineSnapshot) {
 		case !ours:
 			continue
 		}
-		h := snapshotTxn{txn: txn, job: job, snap: s}
+		h := snapshotTxn{txn: txn, checkpoint: o.Checkpoint, job: job, snap: s}
 		_, h.name, _ = kafka.ParseTransactionalID(txn.ID)
 		id := identityOf(txn)
 		if before, ok := r.held[id]; !ok || s.Restorable || !before.snap.Restorable {
@@ -287,12 +290,15 @@ const forgotten = "forgotten"
 // replaced is the state of a transaction whose id now belongs to a later transaction.
 const replaced = "replaced"
 
+// isCopied reports whether recovery publishes the transaction from its copy if it is aborted.
+func (e txnInfo) isCopied() bool { return e.status == needed && e.saved.HasCopy() }
+
 // requiredFlag returns the flag that the commit or abort needs in addition to --yes, or "".
 func (e txnInfo) requiredFlag(commit bool) string {
 	switch {
 	case commit && e.status != needed:
 		return "--accept-duplicates"
-	case !commit && e.status != leftover:
+	case !commit && e.status != leftover && !e.isCopied():
 		return "--accept-loss"
 	}
 	return ""
@@ -307,6 +313,9 @@ func (e txnInfo) consequence(commit bool) string {
 		}
 		if commit {
 			return fmt.Sprintf("snapshot %s lists it: recovery would also commit it. This is safe", e.snapshot.Path)
+		}
+		if e.isCopied() {
+			return fmt.Sprintf("snapshot %s lists it, and recovery publishes its copy. Nothing is lost if the job starts again", e.snapshot.Path)
 		}
 		return fmt.Sprintf("snapshot %s lists it, so its output is permanently lost: recovery from that snapshot is refused until you pass --accept-loss %d, or rewind with -s PATH --rewind", e.snapshot.Path, e.snapshot.ID)
 	case leftover:
@@ -342,6 +351,8 @@ func (e txnInfo) waitsFor() string {
 		return fmt.Sprintf("%s commits it: snapshot %s lists it", who, e.snapshot.Path)
 	case e.status == needed && e.outcome == "committed":
 		return fmt.Sprintf("committed: snapshot %s lists it, and recovery will detect the commit", e.snapshot.Path)
+	case e.isCopied():
+		return fmt.Sprintf("%s: snapshot %s lists it, and recovery publishes its copy unless it is committed", e.outcome, e.snapshot.Path)
 	case e.status == needed && e.State == forgotten:
 		return fmt.Sprintf("%s: snapshot %s lists it, but these brokers do not know it: check that this is the right cluster (--bootstrap-servers). If it is, recovery from that snapshot will be refused until an operator decides how to continue", e.outcome, e.snapshot.Path)
 	case e.status == needed:

@@ -61,6 +61,8 @@ type broker struct {
 	adm    *kadm.Client
 	topic  string
 	inits  *[]string
+	// markers is the marker topic of a sink with ExactlyOnce. If it is empty, the sink has TwoPhase.
+	markers string
 }
 
 func newBroker(t *testing.T, fake *kfake.Cluster, server string) *broker {
@@ -86,7 +88,11 @@ func (text) Format() codec.Format                        { return codec.Format{I
 type writer = connector.Writer[string, twophase.Committable[kafka.Transaction]]
 
 func (b *broker) sink() *kafka.TopicSink[string] {
-	return kafka.Sink(b.topic, text{}, kafka.ExactlyOnce("pages.out"), kafka.Brokers(b.server), kafka.TransactionTimeout(10*time.Minute))
+	opts := []kafka.SinkOption{kafka.TwoPhase("pages.out"), kafka.Brokers(b.server), kafka.TransactionTimeout(10 * time.Minute)}
+	if b.markers != "" {
+		opts = append(opts, kafka.ExactlyOnce("pages.out"), kafka.MarkerTopic(b.markers))
+	}
+	return kafka.Sink(b.topic, text{}, opts...)
 }
 
 // writer makes the writer of a subtask of the attempt.
