@@ -250,12 +250,19 @@ step_kill_matrix() {
 }
 
 # Lets an earlier release process half of the input of each job in internal/tests/upgrade, and two builds of the
-# checkout the rest. The output must equal that of an uninterrupted run.
+# checkout the rest. The output must equal that of an uninterrupted run. It also kills the newest release between a
+# checkpoint and its commit to Kafka, and resumes with the checkout.
 step_upgrade() {
   scripts/build-upgrade-jobs.sh "$work/upgrade"
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
   real_tests ./internal/tests/upgrade ^TestReal "WEIR_POSTGRES=$work/postgres" "WEIR_UPGRADE_JOBS=$work/upgrade"
   stop_servers
+  mkdir "$work/release"
+  git archive "$(tail -n 1 scripts/releases.txt)" | tar -x -C "$work/release"
+  go -C "$work/release" test -c -tags killpoints -o "$work/released-killmatrix" ./internal/tests/killmatrix
+  build_kill_matrix
+  kill_matrix ReleaseIsKilled -release "$work/released-killmatrix"
+  kill_matrix ReleaseIsKilled -release "$work/released-killmatrix" -sink kafka-write-ahead
 }
 
 # Compares a thousand random jobs with their models, through idle sources, failures, stops and rescales, and 30 on the
@@ -639,7 +646,7 @@ prepare_sinks() { # [BUILD_FUNCTION]
 sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$work/s3" "${@:3}"; } # TESTS SINK [FLAG...]
 
 write_ahead_kafka_suite() {
-  kill_matrix 'Random|EveryPoint|Stops|Paused|Outages|LostLedger' -sink kafka-write-ahead -servers "$WEIR_KAFKA"
+  kill_matrix 'Random|EveryPoint|Stops|Paused|^TestOutages|LostLedger' -sink kafka-write-ahead -servers "$WEIR_KAFKA"
 }
 
 flink_quickstart() {
@@ -649,7 +656,7 @@ flink_quickstart() {
   scripts/flink/flink.sh stop "$work/flink"
 }
 
-flink_kafka_suite() { WEIR_FLINK=1 kill_matrix FlinkKills -flink-kills 10 -servers "$WEIR_KAFKA"; }
+flink_kafka_suite() { WEIR_FLINK=1 kill_matrix 'FlinkKills|FlinkOutages' -flink-kills 10 -servers "$WEIR_KAFKA"; }
 
 # with_broker runs a function with WEIR_KAFKA set to a new broker.
 with_broker() { # v1|v2|kafka3 PORT FUNCTION [ARGUMENT...]
@@ -695,7 +702,8 @@ kill_with_state_on_disk() {
 # whole_kill_matrix kills the job at 50 random moments and at every kill point.
 whole_kill_matrix() { # [FLAG...]
   kill_matrix Random -seeds 5 "$@"
-  kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce|EventTime|SetAside' "$@"
+  kill_matrix 'EveryPoint|Stops|Paused|^TestOutages|AtLeastOnce|EventTime|SetAside' "$@"
+  kill_matrix 'Random|Stops' -sink kafka-two-phase "$@"
 }
 
 build_kill_matrix() { go test -c -tags killpoints -o "$work/killmatrix" ./internal/tests/killmatrix; }

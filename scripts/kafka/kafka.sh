@@ -97,6 +97,8 @@ min.insync.replicas=$insync
 offsets.topic.num.partitions=4
 offsets.topic.replication.factor=$replicas
 transaction.state.log.num.partitions=4
+# Tests wait for transactions to expire, and the default of 10 s would take most of their time.
+transaction.abort.timed.out.transaction.cleanup.interval.ms=500
 transaction.state.log.replication.factor=$replicas
 transaction.state.log.min.isr=$insync
 group.initial.rebalance.delay.ms=0

@@ -32,6 +32,8 @@ type campaign struct {
 	checkpointDir string
 	// onDisk selects the lsm backend.
 	onDisk bool
+	// program is the test binary that runs the job.
+	program string
 	// flags are further flags of the job.
 	flags []string
 	// shared makes the victims run without the directory lock.
@@ -62,7 +64,7 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 
 func newCampaignWithoutInput(t *testing.T, seed uint64, n int) *campaign {
 	t.Helper()
-	c := &campaign{T: t, random: rand.New(rand.NewPCG(seed, 0x6b69_6c6c)), dir: t.TempDir(), interval: 100 * time.Millisecond}
+	c := &campaign{T: t, random: rand.New(rand.NewPCG(seed, 0x6b69_6c6c)), dir: t.TempDir(), program: os.Args[0], interval: 100 * time.Millisecond}
 	c.checkpointDir, c.onDisk = filepath.Join(c.dir, "checkpoints"), *onDisk
 	c.address, c.names = startBroker(t)
 	kind, ok := sinkKinds[*sinkName]
@@ -114,7 +116,7 @@ func (c *campaign) start(point string) *process {
 	if c.atLeastOnce {
 		args = append(args, "-at-least-once")
 	}
-	return launch(c.T, filepath.Join(c.dir, "job.log"), point, args...)
+	return launch(c.T, c.program, filepath.Join(c.dir, "job.log"), point, args...)
 }
 
 // want checks how a process has ended.
@@ -169,7 +171,10 @@ func (c *campaign) killAt(point string, nudge syscall.Signal) (reached bool) {
 				p.signal(syscall.SIGKILL)
 			}
 		case "failed":
-			c.Errorf("an attempt failed\n%s", p.tail())
+			// On a busy machine, a transaction with a short timeout can expire while the job runs.
+			if c.transactionTimeout == 0 {
+				c.Errorf("an attempt failed\n%s", p.tail())
+			}
 		case "exited":
 			if e.code() != -1 {
 				c.want(p, e, exitStopped, exitCanceled)

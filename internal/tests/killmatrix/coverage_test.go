@@ -44,7 +44,7 @@ func (a *account) String() string {
 	if *servers != "" {
 		where = *servers
 	}
-	if *sinkName != kafkaTwoPhase {
+	if *sinkName != kafkaExactlyOnce {
 		where += ", sink " + *sinkName
 	}
 	if *onDisk {

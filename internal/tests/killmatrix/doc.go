@@ -10,7 +10,7 @@
 //	go test -tags killpoints ./internal/tests/killmatrix -run Random -kills 50 -seeds 20 -timeout 0
 //
 // With -servers HOST:PORT, the tests use a real Kafka cluster instead of an in-process fake.
-// With -sink, the job writes to PostgreSQL, to files, or to Kafka through a write-ahead log.
+// With -sink, the job writes to PostgreSQL, to files, or to Kafka with another delivery.
 // With the tag long alone, they kill only at random moments. With WEIR_FLINK=1, the tests
 // named TestFlink run the job on a real Flink cluster. See docs/internals/kill-matrix.md.
 //

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -88,7 +89,7 @@ func newTimedRun(t *testing.T, args ...string) *timedRun {
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))
 	r.feedFor(feedEvery)
 	// With three subtasks one has two partitions, and a fifth partition goes to a subtask that has one.
-	r.process = launch(t, filepath.Join(r.dir, "log"), "", append(args, "-dir", r.checkpointDir, "-servers", r.address,
+	r.process = launch(t, os.Args[0], filepath.Join(r.dir, "log"), "", append(args, "-dir", r.checkpointDir, "-servers", r.address,
 		"-in", r.names.in, "-numbered", r.names.numbered, "-totals", r.names.totals, "-parallelism", "3", "-interval", "500ms")...)
 	for started := false; !started; r.feedFor(feedEvery) {
 		e := r.process.within(time.Millisecond)

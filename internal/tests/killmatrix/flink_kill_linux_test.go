@@ -105,6 +105,42 @@ func TestFlinkCommitPath(t *testing.T) {
 	c.concludeOn(j)
 }
 
+// The master dies at each step of a commit, and of the recovery that publishes copies. Flink restarts the job only
+// after the brokers have aborted its transactions.
+func TestFlinkOutages(t *testing.T) {
+	needKillPoints(t)
+	needSink(t, kafkaExactlyOnce)
+	f := startFlink(t)
+	c := newFlinkCampaign(t, 200)
+	c.transactionTimeout = 3 * time.Second
+	j := c.submit(f, 2, "-Drestart-strategy.fixed-delay.delay=5s")
+	next := filepath.Join(f.dir, masterRole)
+	// Each master takes the kill point that it finds, so the points follow each other without a healthy attempt.
+	arm := func(point string) {
+		if err := os.WriteFile(next, []byte(point), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	j.awaitCheckpoints(2)
+	for i, point := range []string{
+		"metadata.stored,3", "kafkacopy.aborted,1", "kafkalog.fenced,1", "kafkalog.produced,1", "kafkacopy.published,1",
+		"commit.begin,4", "commit.send,14", "commit.sent,14", "kafkacopy.confirmed,5",
+	} {
+		arm(point)
+		if i == 0 {
+			signalAll(syscall.SIGKILL, j.awaitChildren(masterRole)[0].pid)
+		}
+		j.await("a master that takes the kill point "+point, func() bool { return !exists(next) })
+		label, _, _ := strings.Cut(point, ",")
+		all.kills.Add(1)
+		all.at(label)
+	}
+	last := j.awaitChildren(masterRole)[0]
+	j.await("the death of the last master", func() bool { return !slices.Contains(f.children(masterRole), last) })
+	j.awaitCheckpoints(2)
+	c.concludeOn(j)
+}
+
 func TestFlinkJobManagerKills(t *testing.T) {
 	f := startFlink(t, "ha")
 	c := newFlinkCampaign(t, 30+20**jobManagerKills)

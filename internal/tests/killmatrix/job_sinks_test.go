@@ -23,7 +23,7 @@ var smallSegments = []writeahead.Option{writeahead.SegmentBytes(4 << 10), writea
 // addSinks ends the job's two streams with the sinks that its flags select.
 func (j *job) addSinks(ns stream.Stream[numbered], ts stream.Stream[total]) {
 	switch j.sink {
-	case kafkaTwoPhase, kafkaWriteAhead:
+	case kafkaExactlyOnce, kafkaTwoPhase, kafkaWriteAhead:
 		toTopic(j, ns, "numbered", j.numbered)
 		toTopic(j, ts, "totals", j.totals)
 	case jetStream, jetStreamCluster:
@@ -58,16 +58,21 @@ func toTopic[T any](j *job, s stream.Stream[T], id, topic string) {
 		}
 		return kafka.Sink(topic, codec.JSON[T](), append(opts, j.brokers())...)
 	}
+	markers := kafka.MarkerTopic(markerTopicOf(j.in))
 	switch {
 	case j.sink == kafkaWriteAhead:
-		// Each campaign has its own marker topic, because a failed campaign may leave a transaction open.
-		stream.To(s, id, sink(kafka.MarkerTopic(j.in+"-markers")).WriteAhead(topic, smallSegments...))
+		stream.To(s, id, sink(markers).WriteAhead(topic, smallSegments...))
 	case j.atLeastOnce:
 		stream.To(s, id, sink(kafka.AtLeastOnce()))
+	case j.sink == kafkaTwoPhase:
+		stream.To(s, id, sink(kafka.TwoPhase(topic)))
 	default:
-		stream.To(s, id, sink(kafka.ExactlyOnce(topic)))
+		stream.To(s, id, sink(kafka.ExactlyOnce(topic), markers))
 	}
 }
+
+// markerTopicOf gives each campaign its own marker topic, because a failed campaign may leave a transaction open.
+func markerTopicOf(input string) string { return input + "-markers" }
 
 // numberedTargets writes each row after its key. The table latest holds only the last number of each key.
 func numberedTargets() []postgres.Target[numberedRow] {

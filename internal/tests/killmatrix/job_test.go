@@ -119,7 +119,7 @@ func (j *job) define(f *flag.FlagSet) {
 	f.StringVar(&j.in, "in", "", "topic to read")
 	f.StringVar(&j.numbered, "numbered", "", "topic for numbered records")
 	f.StringVar(&j.totals, "totals", "", "topic for totals")
-	f.StringVar(&j.sink, "sink", kafkaTwoPhase, "kind of the sinks")
+	f.StringVar(&j.sink, "sink", kafkaExactlyOnce, "kind of the sinks")
 	f.StringVar(&j.target, "target", "", "database or directory to write to")
 	f.DurationVar(&j.transactionTimeout, "transaction-timeout", 0, "timeout of Kafka's transactions")
 	f.DurationVar(&j.retain, "retain", 0, "")

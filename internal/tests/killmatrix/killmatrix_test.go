@@ -163,6 +163,7 @@ func (c *campaign) pauseAndReplace(b killCase) bool {
 // reach the point.
 func (c *campaign) pause(b killCase) *process {
 	c.Helper()
+	c.prepareFor(b.label)
 	point := ""
 	if b.label != "" {
 		point = fmt.Sprintf("%s,%d,stop", b.label, b.count)
@@ -229,7 +230,7 @@ func (c *campaign) oneEnds(paused, heir *process, b killCase) {
 // The comparison must detect the duplicates of an at-least-once sink. The job dies when all records
 // of an interval are written and the checkpoint is not yet complete.
 func TestAtLeastOnceIsNotEnough(t *testing.T) {
-	needSink(t, kafkaTwoPhase)
+	needSink(t, kafkaExactlyOnce)
 	needKillPoints(t)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 20_000)

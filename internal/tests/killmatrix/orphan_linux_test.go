@@ -20,7 +20,7 @@ func withTest() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: sy
 // A victim process ends when the test that started it ends, for any reason.
 func TestVictimsEndWithTheTest(t *testing.T) {
 	if log := os.Getenv("WEIR_ORPHAN_LOG"); log != "" {
-		launch(t, log, "", "-dir", filepath.Dir(log), "-servers", "127.0.0.1:1", "-records", "1", "-in", "in", "-numbered", "numbered", "-totals", "totals")
+		launch(t, os.Args[0], log, "", "-dir", filepath.Dir(log), "-servers", "127.0.0.1:1", "-records", "1", "-in", "in", "-numbered", "numbered", "-totals", "totals")
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		return
 	}

@@ -3,18 +3,25 @@
 package killmatrix
 
 import (
+	"errors"
+	"flag"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/twophase"
 )
 
-// The job dies at each step from the completion of a checkpoint to the end of its commit, and stays
-// down until the brokers have aborted its transactions. The two-phase sink loses output that way.
+// The job dies at each step from a pre-commit to the end of its commit, and of the recovery that publishes copies. It
+// stays down until the brokers have aborted its transactions. A sink with TwoPhase loses output that way.
 func TestOutagesLongerThanTheTransactionTimeout(t *testing.T) {
 	needKillPoints(t)
-	needSink(t, kafkaWriteAhead)
+	needSink(t, kafkaExactlyOnce, kafkaWriteAhead)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaign(t, seed, 100_000)
 		c.transactionTimeout = 2 * time.Second
@@ -22,7 +29,8 @@ func TestOutagesLongerThanTheTransactionTimeout(t *testing.T) {
 		expired := 0
 		for _, b := range killCases() {
 			group, _, _ := strings.Cut(b.label, ".")
-			if group != "commit" && group != "kafkalog" && group != "writeahead" && b.label != "metadata.stored" || b.nudge == savepointSignal {
+			inCommit := slices.Contains([]string{"commit", "kafkacopy", "kafkalog", "writeahead"}, group) || b.label == "metadata.stored"
+			if !inCommit || b.nudge == savepointSignal {
 				continue
 			}
 			if !c.runKillCase(b) {
@@ -30,11 +38,9 @@ func TestOutagesLongerThanTheTransactionTimeout(t *testing.T) {
 				continue
 			}
 			all.at(b.label)
-			down := time.After(c.transactionTimeout)
 			if stable, end := c.offsetSums(admin); stable < end {
 				expired++
 			}
-			<-down
 			awaitMarkers(t, admin, c.names.numbered)
 			awaitMarkers(t, admin, c.names.totals)
 		}
@@ -43,6 +49,54 @@ func TestOutagesLongerThanTheTransactionTimeout(t *testing.T) {
 		}
 		c.conclude()
 	})
+}
+
+// republishPoint reports whether a label is reached only by a recovery that publishes the copies of transactions.
+func republishPoint(label string) bool {
+	publishes := label == "kafkacopy.aborted" || label == "kafkacopy.published" || strings.HasPrefix(label, "kafkalog.")
+	return publishes && *sinkName == kafkaExactlyOnce
+}
+
+// prepareFor leaves a completed checkpoint with aborted transactions, if the next process needs them to reach a label.
+func (c *campaign) prepareFor(label string) {
+	c.Helper()
+	if !republishPoint(label) {
+		return
+	}
+	c.killAt("commit.begin,2", 0)
+	tool := kafka.NewTransactions(kafka.Brokers(strings.Split(c.address, ",")...))
+	defer tool.Close()
+	open, err := tool.List(c.Context(), false, func(prefix string, _ twophase.Name) bool {
+		return prefix == c.names.numbered || prefix == c.names.totals
+	})
+	for _, l := range open {
+		err = errors.Join(err, tool.Abort(c.Context(), l.Transaction))
+	}
+	if err != nil {
+		c.Fatal(err)
+	}
+}
+
+var release = flag.String("release", "", "the test binary of this package, with kill points, from the newest release")
+
+// The newest release dies with pending transactions or an unpublished log, and the checkout resumes.
+func TestReleaseIsKilledBeforeItsCommit(t *testing.T) {
+	needKillPoints(t)
+	if *release == "" {
+		t.Skip("needs -release PROGRAM")
+	}
+	for _, point := range []string{"metadata.stored,3", "commit.sent,3"} {
+		t.Run(point, func(t *testing.T) {
+			c := newCampaign(t, *seed, 10_000)
+			c.program = *release
+			if !c.killAt(point, 0) {
+				t.Fatal("the release has not reached the point")
+			}
+			c.program = os.Args[0]
+			c.killAtRandom()
+			c.conclude()
+		})
+	}
 }
 
 // offsetSums returns the sums of the last stable offsets and of the end offsets of the output.

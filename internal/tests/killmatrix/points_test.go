@@ -73,7 +73,7 @@ func killCases() (all []killCase) {
 			add(label, savepointSignal, 1)
 		case group == "start", group == "resolve", group == "tasks", group == "ledger", group == "abandoned", label == "shared.sweep":
 			add(label, 0, 1)
-		case group == "sweep", group == "delete", label == "shared.delete":
+		case republishPoint(label), group == "sweep", group == "delete", label == "shared.delete":
 			add(label, 0, 1, 2)
 		default:
 			add(label, 0, 1, 2, 5)
@@ -95,7 +95,10 @@ func killCases() (all []killCase) {
 // runKillCase kills the job as a killCase describes.
 func (c *campaign) runKillCase(b killCase) (reached bool) {
 	c.Helper()
-	return c.retryUntilReached(func() bool { return c.killAt(fmt.Sprintf("%s,%d", b.label, b.count), b.nudge) })
+	return c.retryUntilReached(func() bool {
+		c.prepareFor(b.label)
+		return c.killAt(fmt.Sprintf("%s,%d", b.label, b.count), b.nudge)
+	})
 }
 
 // retryUntilReached starts the job until it reaches a point, at most six times. Recovery reaches
@@ -150,6 +153,7 @@ func pauses() []killCase {
 		"kafkalog.fenced": {1}, "kafkalog.produced": {1, 3}, "jetstream.staged": {1, 3}, "jetstream.committed": {2},
 		"filesink.recorded": {2}, "filesink.placed": {2}, "delete.begin": {2}, "delete.half": {1},
 		"filesink.complete": {1}, "filesink.marked": {1},
+		"kafkacopy.marked": {2}, "kafkacopy.confirmed": {2}, "kafkacopy.aborted": {1}, "kafkacopy.published": {1},
 	} {
 		for _, n := range counts {
 			all = append(all, killCase{label: label, count: n})

@@ -40,14 +40,14 @@ type process struct {
 }
 
 // launch starts a victim. point is the kill point at which it dies or pauses, or "".
-func launch(t *testing.T, log, point string, args ...string) *process {
+func launch(t *testing.T, program, log, point string, args ...string) *process {
 	t.Helper()
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	cmd := exec.Command(os.Args[0], append([]string{"victim"}, args...)...)
+	cmd := exec.Command(program, append([]string{"victim"}, args...)...)
 	cmd.Env = append(os.Environ(), killpoint.Variable+"="+point)
 	cmd.Stderr, cmd.SysProcAttr = out, withTest()
 	words, err := cmd.StdoutPipe()

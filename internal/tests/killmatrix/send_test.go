@@ -62,7 +62,7 @@ func (c sendCampaign) launch(point string) *process {
 	if *onDisk {
 		args = append(args, "-local", c.TempDir())
 	}
-	return launch(c.T, filepath.Join(c.dir, "log"), point, args...)
+	return launch(c.T, os.Args[0], filepath.Join(c.dir, "log"), point, args...)
 }
 
 func (c sendCampaign) running() *process {

@@ -9,11 +9,12 @@ import (
 	"testing"
 )
 
-var sinkName = flag.String("sink", kafkaTwoPhase, "the sinks of the job; docs/internals/kill-matrix.md lists them")
+var sinkName = flag.String("sink", kafkaExactlyOnce, "the sinks of the job; docs/internals/kill-matrix.md lists them")
 
 // The values of -sink.
 const (
-	kafkaTwoPhase      = "kafka"
+	kafkaExactlyOnce   = "kafka"
+	kafkaTwoPhase      = "kafka-two-phase"
 	kafkaWriteAhead    = "kafka-write-ahead"
 	postgresWriteAhead = "postgres-write-ahead"
 	postgresTwoPhase   = "postgres-two-phase"
@@ -34,7 +35,7 @@ type sinkKind struct {
 }
 
 // sinkPoints are the prefixes of the labels that depend on the kind of sink.
-var sinkPoints = []string{"transaction.", "precommit.", "commit.", "sweep.", "kafka.", "kafkalog.", "jetstream.", "writeahead.", "filesink."}
+var sinkPoints = []string{"transaction.", "precommit.", "commit.", "sweep.", "kafka.", "kafkacopy.", "kafkalog.", "jetstream.", "writeahead.", "filesink."}
 
 var (
 	twoPhasePoints   = []string{"transaction.", "precommit.", "commit.", "sweep."}
@@ -42,6 +43,7 @@ var (
 )
 
 var sinkKinds = map[string]sinkKind{
+	kafkaExactlyOnce:   {newTopicOutput, append([]string{"kafka.", "kafkacopy.", "kafkalog."}, twoPhasePoints...)},
 	kafkaTwoPhase:      {newTopicOutput, append([]string{"kafka."}, twoPhasePoints...)},
 	kafkaWriteAhead:    {newTopicOutput, append([]string{"kafkalog."}, writeAheadPoints...)},
 	postgresWriteAhead: {newTableOutput, writeAheadPoints},

@@ -5,6 +5,7 @@ package killmatrix
 import (
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -26,7 +27,7 @@ func (r *replicas) start() *process {
 	r.output.observe()
 	args := append(r.jobFlags(), "-standby", "-dir", strings.Replace(r.files.url, "%s", "checkpoints", 1),
 		"-parallelism", fmt.Sprint(1+r.random.IntN(4)), "-interval", r.interval.String())
-	return launch(r.T, filepath.Join(r.dir, "job.log"), "", args...)
+	return launch(r.T, os.Args[0], filepath.Join(r.dir, "job.log"), "", args...)
 }
 
 // expect fails the test unless the next event of a process, apart from checkpoints, has the kind.
