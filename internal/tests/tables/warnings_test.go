@@ -164,6 +164,6 @@ func TestWarningsOfARunningTable(t *testing.T) {
 		}
 	})
 	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())
-	rows.runUntil("takes no periodic checkpoints", func() {}, dir)
+	rows.runUntil("takes no periodic checkpoints", func() {}, dir, runner.WithOption("execution.checkpointing.interval", "0"))
 	rows.runUntil("starts without state", func() {}, dir, runner.WithFresh())
 }
