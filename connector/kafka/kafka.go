@@ -37,7 +37,8 @@ type Record struct {
 	// Key and Value may be nil; a nil value is a tombstone.
 	Key, Value []byte
 	Headers    []Header
-	// Timestamp is the zero time if the record has none.
+	// Timestamp is the zero time if the record has none. A source takes it from the header
+	// HeaderEventTime, if the record has that header.
 	Timestamp time.Time
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // Message is a record with a decoded key and value, and with its headers. [MessageSource] reads messages, and
-// [MessageSink] writes them. State stores a Message if it can store K and V. The record's timestamp travels beside the
+// [MessageSink] writes them. State stores a Message if it can store K and V. The record's event time travels beside the
 // message, as for any element of a stream.
 type Message[K, V any] struct {
 	_     struct{}
@@ -115,7 +115,8 @@ func decodePart[T any](c codec.Codec[T], p *messagePart, headers []kgo.RecordHea
 // has the same effect.
 //
 // The sink omits the headers __key_schema_id and __value_schema_id, which would misdescribe a newly encoded key or
-// value. It writes such a header only for a part that passes unchanged through codec.Bytes.
+// value. It writes such a header only for a part that passes unchanged through codec.Bytes. It also omits a
+// message's [HeaderEventTime], because the record has the event time of the element.
 //
 //go:noinline
 func MessageSink[K, V any](

@@ -102,8 +102,12 @@ const defaultTransactionTimeout = 15 * time.Minute
 //
 // A value that is encoded as zero bytes is written as an empty value. Only a nil byte slice that is
 // encoded as zero bytes, as by codec.Bytes, is written as a tombstone; see TombstoneIf for other
-// types. If the topic would refuse the event time as too far from the present, the record gets the
-// time of writing and the header HeaderEventTime.
+// types.
+//
+// A record's timestamp is the later of its event time and now minus half the topic's retention,
+// so that the brokers do not delete the results of old events at once. If the topic would refuse
+// the event time as too far ahead, the timestamp is the time of writing. A record whose timestamp
+// is not its event time has the header [HeaderEventTime], which Weir's sources prefer.
 func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	return KeyedSink(topic, nil, values, opts...)
 }

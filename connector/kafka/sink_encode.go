@@ -19,6 +19,7 @@ import (
 // its timestamp (zero if there is none) and Partition -1, which selects the partition by key, or
 // arbitrarily if there is no key. The encoder sets the key, value and headers, and may change the
 // other fields. It must not modify the slices afterwards. A nil value is written as a tombstone.
+// The sink treats the timestamp as [Sink] treats an event time, and drops the header [HeaderEventTime].
 //
 // If the encoder returns ErrSkip, nothing is written. An error that wraps codec.ErrUnavailable
 // fails the attempt, so that the element is encoded again after a restart. Any other error means
@@ -170,7 +171,10 @@ func (e *encoder) encodeRecords(into *chunk, c *sinkConfig, vals []opaque, times
 		k.Value = r.Value
 		k.Timestamp = r.Timestamp
 		for _, h := range r.Headers {
-			k.Headers = append(k.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
+			// A header that was copied from an input record would override this record's own event time.
+			if h.Key != HeaderEventTime {
+				k.Headers = append(k.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
+			}
 		}
 		switch {
 		case err == nil && r.Topic != "":

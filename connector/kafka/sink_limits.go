@@ -71,17 +71,19 @@ func parseLimits(settings map[string]string, kafka4 bool) limits {
 	return l
 }
 
-// timestampSetting returns the name of the setting that refuses a timestamp, or "" if
-// the topic accepts the timestamp. Both arguments are in ms.
-func (l *limits) timestampSetting(timestamp, now int64) string {
-	withMargin := func(limit int64) int64 { return limit - min(limit/2, clockMargin.Milliseconds()) }
-	switch {
-	case timestamp > now && (timestamp > maxTimestamp || timestamp-now > withMargin(l.maxAhead)):
-		return "message.timestamp.after.max.ms"
-	case timestamp < now-withMargin(l.maxAge):
-		return "message.timestamp.before.max.ms"
+// timestampFor returns the timestamp that a record with this event time gets. All times are in ms.
+func (l *limits) timestampFor(eventTime, now int64) int64 {
+	if eventTime > now {
+		allowed := l.maxAhead - min(l.maxAhead/2, clockMargin.Milliseconds())
+		if eventTime > maxTimestamp || eventTime-now > allowed {
+			return now
+		}
+		return eventTime
 	}
-	return ""
+	// Half of the retention remains for consumers, and half of maxAge for the way to the broker. Old records get this
+	// bound instead of the time of writing, which would put them after the newer records that keep their event times.
+	oldest := now - min(l.retention, l.maxAge)/2
+	return max(eventTime, oldest)
 }
 
 // batchSize returns the size of an uncompressed batch that holds only this record.

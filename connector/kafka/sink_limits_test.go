@@ -167,12 +167,19 @@ func TestTimestampsThatTheTopicRefusesAreReplaced(t *testing.T) {
 		if len(got) != 1+len(far) || got[0].Millis() != near || len(got[0].Headers) != 0 {
 			t.Fatalf("got %+v", got)
 		}
+		stored := c.stored(topic, len(got))
 		for i, r := range got[1:] {
-			if r.Millis() < before || r.Millis() > now() || header(r, HeaderEventTime) != strconv.FormatInt(far[i], 10) {
-				t.Errorf("event time %d: got %+v", far[i], r)
+			at := stored[1+i].Timestamp.UnixMilli()
+			// The only limit for old timestamps in this test is an hour.
+			earliest := before - time.Hour.Milliseconds()/2
+			if far[i] > before {
+				earliest = before
+			}
+			if at < earliest || at > now() || header(r, HeaderEventTime) != strconv.FormatInt(far[i], 10) {
+				t.Errorf("event time %d: got %+v at %d", far[i], r, at)
 			}
 		}
-		if n := ctx.Counter("timestampsReplaced"); n != int64(len(far)) || strings.Count(log.String(), "setting=message.timestamp.after.max.ms") != 1 {
+		if n := ctx.Counter("timestampsReplaced"); n != int64(len(far)) || strings.Contains(log.String(), "WARN") {
 			t.Errorf("%d timestamps replaced; log: %s", n, log)
 		}
 	}
@@ -198,20 +205,21 @@ func TestTimestampLimitsOfEachRelease(t *testing.T) {
 	for _, test := range []struct {
 		settings   map[string]string
 		kafka4     bool
-		ahead, old string // The settings that refuse a timestamp two hours ahead, or two hours old.
+		ahead, old bool // True if the sink replaces a timestamp that is two hours ahead, or two hours old.
 	}{
-		{nil, true, after, ""},
-		{nil, false, "", ""},
-		{map[string]string{after: off, before: off}, true, "", ""},
-		{map[string]string{after: "3600000", before: "0"}, true, after, before},
-		{map[string]string{after: "3600000", before: "0", "message.timestamp.type": "LogAppendTime"}, true, "", ""},
-		{map[string]string{difference: off}, false, "", ""},
-		{map[string]string{difference: "1000", after: off, before: off}, false, after, before},
-		{map[string]string{difference: "1000", after: "36000000", before: off}, false, "", before},
+		{nil, true, true, false},
+		{nil, false, false, false},
+		{map[string]string{after: off, before: off}, true, false, false},
+		{map[string]string{after: "3600000", before: "0"}, true, true, true},
+		{map[string]string{after: "3600000", before: "0", "message.timestamp.type": "LogAppendTime"}, true, false, false},
+		{map[string]string{difference: off}, false, false, false},
+		{map[string]string{difference: "1000", after: off, before: off}, false, true, true},
+		{map[string]string{difference: "1000", after: "36000000", before: off}, false, false, true},
 	} {
 		l := parseLimits(test.settings, test.kafka4)
-		if ahead, old := l.timestampSetting(now+2*hour, now), l.timestampSetting(now-2*hour, now); ahead != test.ahead || old != test.old {
-			t.Errorf("%v, Kafka 4 %v: got %q and %q", test.settings, test.kafka4, ahead, old)
+		replaced := func(eventTime int64) bool { return l.timestampFor(eventTime, now) != eventTime }
+		if ahead, old := replaced(now+2*hour), replaced(now-2*hour); ahead != test.ahead || old != test.old {
+			t.Errorf("%v, Kafka 4 %v: got %v and %v", test.settings, test.kafka4, ahead, old)
 		}
 	}
 }

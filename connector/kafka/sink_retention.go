@@ -4,21 +4,26 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/weirstream/weir/internal/base/health"
 )
 
+// defaultRetention is Kafka's default of retention.ms.
+const defaultRetention = 7 * 24 * time.Hour
+
 // parseRetention returns the age in ms of the timestamps for which a topic with these settings deletes
-// records. It returns unlimited if the topic never does so, or if its settings are unknown.
+// records. It returns unlimited if the topic never does so. It assumes Kafka's defaults for unknown
+// settings, because a wrong guess then costs only a header, and not the record.
 func parseRetention(settings map[string]string) int64 {
 	millis, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
+	if err != nil {
+		millis = defaultRetention.Milliseconds()
+	}
 	policy, known := settings["cleanup.policy"]
 	switch {
-	case err != nil, millis < 0:
+	case millis < 0:
 		return unlimited
 	case known && !strings.Contains(policy, "delete"):
 		return unlimited // Compaction alone ignores retention.ms.
@@ -37,16 +42,4 @@ func inheritRetention(settings map[string]string, described []kadm.Config) {
 	if ofBroker, listed := settings["log.retention.ms"]; listed && isDefault {
 		settings["retention.ms"] = ofBroker
 	}
-}
-
-// warnOfRetention warns that a record is older than the retention of its topic. It warns once for each
-// topic, for all subtasks and the committer together.
-func (o *output) warnOfRetention(t *target, r *kgo.Record) {
-	t.warnedRetention = true
-	if !health.FirstTime(o.ctx.Context(), "retention of "+t.name) {
-		return
-	}
-	o.ctx.Logger().Warn("a record is older than the retention of its topic, so the brokers can delete it at once; "+
-		"raise the topic's retention.ms or set it to -1, or set its message.timestamp.type=LogAppendTime, and then write the deleted records again",
-		"topic", t.name, "retention.ms", t.limits.retention, "first", describe(r))
 }

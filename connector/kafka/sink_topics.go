@@ -38,9 +38,8 @@ type target struct {
 	// reported are the topic's own limits; limits also reflect the options of the client.
 	reported, limits limits
 	// checkedIn is the batch in which missing and partitions were read.
-	checkedIn       int64
-	warnedTimestamp bool
-	warnedRetention bool
+	checkedIn int64
+	headers   headerBlocks
 }
 
 // check returns why the topic can never accept a record, or nil.

@@ -15,8 +15,9 @@ import (
 
 // The headers that a sink adds to records.
 const (
-	// HeaderEventTime holds the original timestamp, as decimal milliseconds since 1970. It
-	// is on dead letters, and on records whose timestamp the topic would have refused.
+	// HeaderEventTime holds the event time, as decimal milliseconds since 1970. It is on dead letters,
+	// and on records whose timestamp the sink has replaced; see [Sink]. Sources prefer it to the
+	// timestamp. Only the sink sets it, and drops a header of this name that an element brings along.
 	HeaderEventTime = "weir.event-time"
 	// HeaderError holds the reason why a dead letter could not be written.
 	HeaderError = "weir.error"
@@ -60,7 +61,7 @@ func DeadLetterTopic(topic string) SinkOption {
 const maxHeaderText = 512
 
 // checkChunk prepares the records of a chunk for their topics. It replaces timestamps that a topic
-// would refuse, and applies the sink's policy to records that cannot be written.
+// would refuse or soon delete, and applies the sink's policy to records that cannot be written.
 // element returns the element and the event time of a record. It is nil in a committer, which can set
 // a record aside exactly once only in its own transaction.
 func (o *output) checkChunk(c *chunk, element func(i int) (any, int64)) error {
@@ -81,7 +82,7 @@ func (o *output) checkChunk(c *chunk, element func(i int) (any, int64)) error {
 					return err
 				}
 			}
-			cause = o.checkRecord(t, r, now, &outcome)
+			cause = t.checkRecord(r, now, &outcome)
 		}
 		if cause != nil && element != nil && !errors.Is(cause, ErrSkip) {
 			e := &connector.RecordError{Key: string(r.Key), Err: fmt.Errorf("topic %q: %w", r.Topic, cause)}
@@ -133,38 +134,6 @@ func (s *checkCounts) report(ctx connector.Counter) {
 	}
 }
 
-// checkRecord returns why a topic cannot accept a record, and then leaves the record unchanged.
-// Otherwise it replaces a timestamp that the topic would refuse, and warns of one that is older than the
-// topic's retention.
-func (o *output) checkRecord(t *target, r *kgo.Record, now int64, outcome *checkCounts) error {
-	if t.missing != nil || r.Timestamp.IsZero() {
-		return t.check(r)
-	}
-	timestamp := r.Timestamp.UnixMilli()
-	setting := t.limits.timestampSetting(timestamp, now)
-	if setting == "" {
-		err := t.check(r)
-		if err == nil && timestamp < now-t.limits.retention && !t.warnedRetention {
-			o.warnOfRetention(t, r)
-		}
-		return err
-	}
-	retimed := *r
-	retimed.Headers = append(slices.Clip(r.Headers), eventTimeHeader(r))
-	retimed.Timestamp = time.Time{} // The client library sets the time of writing.
-	if err := t.check(&retimed); err != nil {
-		return err
-	}
-	if !t.warnedTimestamp {
-		t.warnedTimestamp = true
-		o.ctx.Logger().Warn("a topic would refuse the timestamp of a record; such records get the time of writing, and keep their event time in a header",
-			"topic", t.name, "setting", setting, "first", describe(r), "header", HeaderEventTime)
-	}
-	*r = retimed
-	outcome.retimed++
-	return nil
-}
-
 // reject applies the sink's policy to a record that cannot be written. It returns true if
 // it has turned the record into a dead letter.
 func (o *output) reject(r *kgo.Record, cause error, outcome *checkCounts) (keep bool, err error) {
@@ -212,15 +181,17 @@ func deadLetter(r *kgo.Record, cause error, to *target) kgo.Record {
 		{Key: HeaderError, Value: head([]byte(cause.Error()), maxHeaderText)},
 		{Key: HeaderTopic, Value: head([]byte(r.Topic), maxHeaderText)},
 	}
-	if !r.Timestamp.IsZero() {
-		own = append(own, eventTimeHeader(r))
+	if eventTime := eventTimeOf(r); eventTime != connector.NoTimestamp {
+		own = append(own, kgo.RecordHeader{Key: HeaderEventTime, Value: strconv.AppendInt(nil, eventTime, 10)})
 	}
-	letter := kgo.Record{Topic: to.name, Partition: -1, Key: r.Key, Value: r.Value, Headers: slices.Concat(r.Headers, own)}
+	// A record from a write-ahead log may have the header already.
+	inherited := slices.DeleteFunc(slices.Clone(r.Headers), isEventTimeHeader)
+	letter := kgo.Record{Topic: to.name, Partition: -1, Key: r.Key, Value: r.Value, Headers: slices.Concat(inherited, own)}
 	if batchSize(&letter) <= to.limits.maxBytes {
 		return letter
 	}
 	own = append(own, kgo.RecordHeader{Key: HeaderTruncated, Value: strconv.AppendInt(nil, int64(len(r.Value)), 10)})
-	letter.Value, letter.Headers = nil, slices.Concat(r.Headers, own)
+	letter.Value, letter.Headers = nil, slices.Concat(inherited, own)
 	if batchSize(&letter) > to.limits.maxBytes {
 		letter.Key, letter.Headers = head(r.Key, maxHeaderText), own
 	}
@@ -231,25 +202,12 @@ func deadLetter(r *kgo.Record, cause error, to *target) kgo.Record {
 	return letter
 }
 
-func eventTimeHeader(r *kgo.Record) kgo.RecordHeader {
-	return kgo.RecordHeader{Key: HeaderEventTime, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)}
-}
-
 // head returns the first n bytes of b, or all of b.
 func head(b []byte, n int) []byte { return b[:min(n, len(b))] }
 
 // recordError returns the error of a write-ahead sink for a record that cannot be written.
 func recordError(r *kgo.Record, cause error) *connector.RecordError {
-	e := &connector.RecordError{Key: string(r.Key), EventTime: timestampOf(r), Err: cause}
-	for _, h := range r.Headers {
-		if h.Key != HeaderEventTime {
-			continue
-		}
-		if original, err := strconv.ParseInt(string(h.Value), 10, 64); err == nil {
-			e.EventTime = original
-		}
-	}
-	return e
+	return &connector.RecordError{Key: string(r.Key), EventTime: eventTimeOf(r), Err: cause}
 }
 
 // describe identifies a record in messages.
@@ -259,8 +217,8 @@ func describe(r *kgo.Record) string {
 	if r.Key != nil {
 		key = fmt.Sprintf("key %q", head(r.Key, maxKey))
 	}
-	if !r.Timestamp.IsZero() {
-		eventTime = "event time " + r.Timestamp.UTC().Format(time.RFC3339Nano)
+	if millis := eventTimeOf(r); millis != connector.NoTimestamp {
+		eventTime = "event time " + time.UnixMilli(millis).UTC().Format(time.RFC3339Nano)
 	}
 	return fmt.Sprintf("%s and %s for topic %q", key, eventTime, r.Topic)
 }

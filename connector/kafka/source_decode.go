@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
@@ -253,8 +255,8 @@ func (r *Record) fill(k *kgo.Record) {
 		Topic: k.Topic, Partition: k.Partition, Offset: k.Offset,
 		Key: k.Key, Value: k.Value,
 	}
-	if millis(k) != connector.NoTimestamp {
-		r.Timestamp = k.Timestamp
+	if ms := millis(k); ms != connector.NoTimestamp {
+		r.Timestamp = time.UnixMilli(ms)
 	}
 	for _, h := range k.Headers {
 		r.Headers = append(r.Headers, Header{h.Key, h.Value})
@@ -269,11 +271,5 @@ func (r *Record) detach() {
 	}
 }
 
-// millis returns a record's timestamp. Kafka uses -1 for a missing timestamp; other negative values
-// are not valid event times either.
-func millis(r *kgo.Record) int64 {
-	if ms := r.Timestamp.UnixMilli(); ms >= 0 {
-		return ms
-	}
-	return connector.NoTimestamp
-}
+// millis returns a record's event time, or connector.NoTimestamp.
+func millis(r *kgo.Record) int64 { return fetch.EventTime(r) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/backoff"
@@ -30,6 +31,8 @@ type discovery struct {
 	expired []string
 	// repeats is true if the splits have the offsets of an earlier attempt, and the user should be warned of that.
 	repeats bool
+	// startSearches and stopSearches must be finished before the offsets of the splits are final.
+	startSearches, stopSearches timeSearches
 	// done reports a complete discovery to the engine. It is nil if a topic could not be described.
 	done func()
 }
@@ -37,6 +40,7 @@ type discovery struct {
 // discoverer finds new partitions. It holds no state of its own.
 type discoverer struct {
 	config *sourceConfig
+	client *kgo.Client
 	adm    *kadm.Client
 	// rounds is nil unless event time depends on discovery.
 	rounds *connector.Discovery
@@ -52,6 +56,9 @@ func (d discoverer) discoverAtStart(ctx context.Context, known map[partition]Ide
 		found, err = d.discover(ctx, known, started)
 		return err
 	})
+	if err == nil && d.first == nil { // The offsets of an earlier attempt are final.
+		err = d.finishSearches(ctx, found)
+	}
 	return found, err
 }
 
@@ -66,7 +73,7 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 	if err != nil {
 		return nil, err
 	}
-	found := &discovery{topics: topics}
+	found := &discovery{topics: topics, startSearches: timeSearches{}, stopSearches: timeSearches{}}
 	if complete {
 		found.done = done
 	}
@@ -80,7 +87,7 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 		}
 	}
 	slices.SortFunc(parts, comparePartitions)
-	found.found, err = d.splits(ctx, topics, parts, started)
+	found.found, err = d.splits(ctx, found, parts, started)
 	if err == nil && !started && d.first != nil {
 		err = d.reuseFirst(ctx, found)
 	}
@@ -91,8 +98,8 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 }
 
 // splits creates the splits of new partitions.
-func (d discoverer) splits(ctx context.Context, topics map[string]kadm.TopicDetail, parts []partition, started bool) ([]Split, error) {
-	r := resolver{d.adm, !d.config.readUncommitted}
+func (d discoverer) splits(ctx context.Context, found *discovery, parts []partition, started bool) ([]Split, error) {
+	r := resolver{adm: d.adm, readCommitted: !d.config.readUncommitted, searches: found.startSearches}
 	from := d.config.start
 	if started || d.first != nil {
 		from = Earliest() // Otherwise records written before the discovery would be lost.
@@ -103,13 +110,14 @@ func (d discoverer) splits(ctx context.Context, topics map[string]kadm.TopicDeta
 	}
 	var stops map[partition]int64
 	if d.config.stop != nil {
+		r.searches = found.stopSearches
 		if stops, err = r.resolve(ctx, *d.config.stop, parts); err != nil {
 			return nil, fmt.Errorf("resolve the stop position (%s): %w", d.config.stop, err)
 		}
 	}
 	splits := make([]Split, 0, len(parts))
 	for _, p := range parts {
-		s := Split{Topic: p.topic, TopicID: topics[p.topic].ID, Partition: p.number, Next: starts[p], Stop: NoStop, LeaderEpoch: -1}
+		s := Split{Topic: p.topic, TopicID: found.topics[p.topic].ID, Partition: p.number, Next: starts[p], Stop: NoStop, LeaderEpoch: -1}
 		if stops != nil {
 			s.Stop = stops[p]
 		}

@@ -51,7 +51,7 @@ type enumerator struct {
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *kgo.Client, restored *Enumeration) *enumerator {
 	e := &enumerator{
 		ctx: ctx, config: c, client: cl,
-		discoverer: discoverer{config: c, adm: kadm.NewClient(cl), rule: jobcontext.From(ctx.Context()).RestartRule()},
+		discoverer: discoverer{config: c, client: cl, adm: kadm.NewClient(cl), rule: jobcontext.From(ctx.Context()).RestartRule()},
 		restarting: map[int]int{},
 		owners:     newOwners(ctx.Parallelism()),
 		unreturned: map[int]map[string]int{},

@@ -64,7 +64,7 @@ func (a offsetChecker) checkOnce(ctx context.Context, splits []Split) ([]Split, 
 	for i, s := range splits {
 		parts[i] = s.partition()
 	}
-	r := resolver{a.adm, !a.config.readUncommitted}
+	r := resolver{adm: a.adm, readCommitted: !a.config.readUncommitted}
 	starts, err := r.resolve(ctx, Earliest(), parts)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,8 @@ func Earliest() Position { return Position{kind: earliest} }
 func Latest() Position { return Position{kind: latest} }
 
 // Timestamp returns the position of the first record whose timestamp is t or later. If a partition
-// has no such record, the position is Latest.
+// has no such record, the position is Latest. The header [HeaderEventTime] takes the place of a
+// record's timestamp. The brokers cannot search it, so the source reads past such records itself.
 func Timestamp(t time.Time) Position { return Position{kind: timestamp, millis: t.UnixMilli()} }
 
 // Committed returns the position that a consumer group has committed. The fallback applies to
@@ -87,6 +88,8 @@ func (p Position) String() string {
 type resolver struct {
 	adm           *kadm.Client
 	readCommitted bool
+	// searches receives the partitions whose offset for a time is only the brokers' answer. It may be nil.
+	searches timeSearches
 }
 
 // resolve returns the offset of each partition.
@@ -159,6 +162,8 @@ func (r resolver) after(ctx context.Context, millis int64, parts []partition) (m
 	for p := range offsets {
 		if !found[p] {
 			offsets[p] = ends[p]
+		} else if r.searches != nil && offsets[p] < ends[p] {
+			r.searches[p] = &timeSearch{millis: millis, next: offsets[p], end: ends[p]}
 		}
 	}
 	return offsets, nil

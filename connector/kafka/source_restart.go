@@ -73,7 +73,7 @@ func (d discoverer) restartOffsets(ctx context.Context, splits []Split) (map[par
 	if d.rule == jobcontext.KeepStart {
 		return nil, nil
 	}
-	r := resolver{d.adm, !d.config.readUncommitted}
+	r := resolver{adm: d.adm, readCommitted: !d.config.readUncommitted}
 	offsets, err := r.committedOffsets(ctx, d.config.start, partitionsOf(splits))
 	if err != nil {
 		return nil, fmt.Errorf("resolve the start position (%s): %w", d.config.start, err)
@@ -117,7 +117,7 @@ func (d discoverer) reuseFirst(ctx context.Context, found *discovery) error {
 			parts = append(parts, s.partition())
 		}
 	}
-	r := resolver{d.adm, !d.config.readUncommitted}
+	r := resolver{adm: d.adm, readCommitted: !d.config.readUncommitted}
 	current, err := r.resolve(ctx, d.config.start, parts)
 	if err != nil {
 		return fmt.Errorf("resolve the start position (%s): %w", d.config.start, err)

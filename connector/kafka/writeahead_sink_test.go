@@ -208,9 +208,10 @@ func TestWriteAheadReplacesTimestampsThatHaveAged(t *testing.T) {
 		j.configure("message.timestamp.before.max.ms", "3600000")
 		j.mustWrite(j.publish(j.sink(), stored))
 		j.wantPublished("a")
-		if got := c.records(j.topic)[0]; strings.Contains(got, "@1000 ") || !strings.HasSuffix(got, " weir.event-time:1000") {
+		if got := c.records(j.topic)[0]; !strings.HasSuffix(got, "@1000 weir.event-time:1000") {
 			t.Errorf("got %s", got)
 		}
+		wantAge(t, c.stored(j.topic, 1)[0], 30*time.Minute)
 	})
 }
 

@@ -30,8 +30,8 @@ func newTopics(run string) topics {
 	}
 }
 
-// keepForever is the retention for records whose event time is far in the past. Results carry the
-// timestamps of their windows, so time-based retention would delete them at once.
+// keepForever is the retention for records whose event time is far in the past. Time-based retention
+// would delete the driver's input at once, and the sink would replace the timestamps of the results.
 const keepForever = -time.Millisecond
 
 // openBroker creates the topics on the cluster at servers. If servers is empty, it first starts an

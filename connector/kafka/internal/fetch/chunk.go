@@ -16,7 +16,7 @@ const maxMillis = math.MaxInt64 / int64(time.Millisecond)
 // Chunk holds consecutive records of one leader epoch. Its slices are reused, and its bytes are valid
 // until [Batches.Discard].
 type Chunk struct {
-	// Values, Times and Ends hold each record's value, its timestamp or connector.NoTimestamp, and the
+	// Values, Times and Ends hold each record's value, its [EventTime], and the
 	// offset after it.
 	Values      [][]byte
 	Times, Ends []int64
@@ -122,7 +122,9 @@ func (b *Batches) read(c *Chunk, in *batch, limits *Limits) error {
 		if limits.Whole {
 			c.addRecord(b, src, &r, offset, millis)
 		}
-		if millis < 0 {
+		if r.headers > 0 {
+			millis = chooseEventTime(r.eventTimeHeader(src), millis)
+		} else if millis < 0 {
 			millis = connector.NoTimestamp
 		}
 		c.Values = append(c.Values, r.value.in(src))
