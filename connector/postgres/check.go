@@ -26,8 +26,6 @@ type destination struct {
 	deadLetters *catalog.TableName
 	// maxPrepared is the server's max_prepared_transactions.
 	maxPrepared int
-	// warnedOfCascade is true once the publisher has reported an omitted deletion.
-	warnedOfCascade bool
 	// changedDates holds the columns that reportChangedDates has reported.
 	changedDates []string
 }

@@ -52,7 +52,8 @@ func newTarget[T, R any](m mode, table string, rows func(T, func(R)), opts []Opt
 //
 // The sink writes the tables in the order of targets, so a table must precede the tables whose foreign
 // keys refer to it; otherwise the job ends at its start. Deletions from such a table come after the
-// changes of the later tables, and are omitted if a later row of the checkpoint has the same key.
+// changes of the later tables. If the checkpoint writes a deleted key again, ON DELETE CASCADE still
+// removes the rows that precede the new row; without such an action, the sink only updates the row.
 //
 // The [MarkerTable] and the [DeadLetterTable] are in the schema of the first target, unless their names
 // have a schema. A bad row does not affect the other rows of its record.

@@ -153,14 +153,3 @@ func TestRealIgnoreConflicts(t *testing.T) {
 	expect.NoError(t, a.commit(append(pending, more...)))
 	db.expect("SELECT name FROM items ORDER BY id", "first", "item 2", "item 3", "item 4")
 }
-
-func TestRealOmittedCascadeIsReported(t *testing.T) {
-	t.Parallel()
-	db, j := newDB(t, strings.Replace(familyTables, "REFERENCES items", "REFERENCES items ON DELETE CASCADE", 1)), newJob(t)
-	wantWarnings := j.recordWarnings()
-	a := mustStart(j, MultiSink(familyTargets(), URL(db.url)))
-	expect.NoError(t, a.write(change{items(1), []child{{1, 1}}}))
-	expect.NoError(t, a.write(change{items: []item{{ID: 1}, {1, "again"}}}))
-	db.expect("SELECT name FROM items JOIN children ON item = items.id", "again")
-	wantWarnings("ON DELETE")
-}

@@ -77,19 +77,21 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[[]byte]) er
 		if err := advanceMarker(ctx, p.session, p.markers, b.Key, b.Previous, b.Marker); err != nil {
 			return err
 		}
-		if err := writeTables(ctx, t, b, p.destinations, tables); err != nil {
+		log := func(fn func([]byte, int64) error) error { return b.Encoded(ctx, fn) }
+		if err := writeTables(ctx, t, log, p.destinations, tables); err != nil {
 			return err
 		}
 		return t.commit(ctx)
 	})
 }
 
-// loggedRows calls fn with each row and each dead letter of one table, and returns the first error.
+// loggedRows calls fn with each row and each dead letter of one table, or with each record of a log, and returns the first error.
 type loggedRows func(fn func(row []byte, eventTime int64) error) error
 
-func (l loggedTable) rows(ctx context.Context, b *writeahead.Batch[[]byte], d *destination) loggedRows {
+// rows selects the rows of the table from the records of a log.
+func (l loggedTable) rows(log loggedRows, d *destination) loggedRows {
 	return func(fn func([]byte, int64) error) error {
-		return b.Encoded(ctx, func(record []byte, eventTime int64) error {
+		return log(func(record []byte, eventTime int64) error {
 			row, ok := bytes.CutPrefix(record, l.prefix)
 			switch {
 			case !ok:
@@ -102,48 +104,18 @@ func (l loggedTable) rows(ctx context.Context, b *writeahead.Batch[[]byte], d *d
 	}
 }
 
-// writeTables writes the first of the tables and then the others. If one of the others refers to the
-// first, the deletions from the first come last. It reads the batch once for each table.
-func writeTables(ctx context.Context, t *transaction, b *writeahead.Batch[[]byte], all []*destination, tables []loggedTable) error {
-	if len(all) == 0 {
-		return nil
-	}
-	d, l := all[0], tables[0].layout
-	var deletions postponedDeletions
-	if l != nil {
-		if err := t.use(ctx, d, l); err != nil {
-			return err
-		}
-		t.reportChangedDates(d)
-		rows := tables[0].rows(ctx, b, d)
-		if d.config.upserts() && slices.ContainsFunc(all[1:], func(later *destination) bool { return later.table.RefersTo(d.table) }) {
-			rows = deletions.takeFrom(rows, t.keyAppender())
-		}
-		if err := writeRows(ctx, t, rows); err != nil {
-			return err
-		}
-		if deletions.rewritten && t.table.Cascades && !d.warnedOfCascade {
-			d.warnedOfCascade = true
-			t.session.owner.Logger().Warn("a key was deleted and written again in one checkpoint, so its row is only updated and ON DELETE does not change the rows that refer to it; "+
-				"delete those rows with postgres.DeleteWhen", "table", t.table.Name.String())
-		}
-	}
-	if err := writeTables(ctx, t, b, all[1:], tables[1:]); err != nil || deletions.rows.len() == 0 {
-		return err
-	}
-	if err := t.use(ctx, d, l); err != nil {
-		return err
-	}
-	return writeChunks(ctx, t, deletions.each)
-}
-
 // postponedDeletions holds the deletions of one table in memory.
 type postponedDeletions struct {
 	rows rowBuffer
 	// superseded is true for a deletion that is not the last change of its key.
 	superseded []bool
-	// rewritten is true if an upsert has superseded a deletion.
-	rewritten bool
+}
+
+// add returns the index of the deletion.
+func (p *postponedDeletions) add(row []byte, eventTime int64) int {
+	p.rows.add(row, eventTime)
+	p.superseded = append(p.superseded, false)
+	return p.rows.len() - 1
 }
 
 // takeFrom returns rows without the deletions, which it keeps. The result may be read only once.
@@ -159,13 +131,12 @@ func (p *postponedDeletions) takeFrom(rows loggedRows, appendKey func(dst, row [
 				return err
 			}
 			if earlier, ok := last[string(key)]; ok {
-				p.superseded[earlier], p.rewritten = true, p.rewritten || !isDeletion(row)
+				p.superseded[earlier] = true
 			}
 			if !isDeletion(row) {
 				return fn(row, eventTime)
 			}
-			last[string(key)], p.superseded = p.rows.len(), append(p.superseded, false)
-			p.rows.extend(append(p.rows.data, row...), eventTime)
+			last[string(key)] = p.add(row, eventTime)
 			return nil
 		})
 	}
@@ -219,7 +190,7 @@ const searchRows = 4096
 func writeChunks(ctx context.Context, t *transaction, rows loggedRows) error {
 	var chunk rowBuffer
 	err := rows(func(row []byte, eventTime int64) error {
-		chunk.extend(append(chunk.data, row...), eventTime)
+		chunk.add(row, eventTime)
 		if chunk.len() < searchRows && !chunk.full() {
 			return nil
 		}

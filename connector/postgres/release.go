@@ -71,11 +71,6 @@ func (r *reordering) rowsThatChange(columns []constrainedColumn) (from string, o
 	return fmt.Sprintf("%s WHERE %s AND (%s)", r.numbered(r.allColumns()), r.sameKey(), strings.Join(changes, " OR ")), len(changes) > 0
 }
 
-// numbered is like unnest, and adds the column rowNumber.
-func (r *reordering) numbered(columns []int) string {
-	return fmt.Sprintf("(SELECT *, row_number() OVER ()::int AS %s FROM %s) u", rowNumber, r.unnest(columns))
-}
-
 func (r *reordering) allColumns() (all []int) {
 	for i := range r.targets {
 		all = append(all, i)
@@ -86,11 +81,11 @@ func (r *reordering) allColumns() (all []int) {
 // statementOf returns a statement whose parameters are those of execWithRows.
 func (r *reordering) statementOf(sql string, columns []int) statement {
 	return func(ctx context.Context, source rowSource) (int64, error) {
-		var rows [][]byte
-		if err := source(func(row []byte) error { rows = append(rows, row); return nil }); err != nil {
+		rows, err := source.collect()
+		if err != nil {
 			return 0, err
 		}
-		_, err := r.execWithRows(ctx, sql, rows, columns)
+		_, err = r.execWithRows(ctx, sql, rows, columns)
 		return 0, err
 	}
 }
@@ -100,9 +95,6 @@ func (r *reordering) valuePosition(col constrainedColumn) (at int, ok bool) {
 	at = slices.Index(r.layout.names, col.Name)
 	return at, at >= 0 && !slices.Contains(r.key, at)
 }
-
-// rowNumber names the column that numbers the rows of a statement from 1.
-const rowNumber = `"weir row"`
 
 // temporaryValues returns SQL expressions for values that no other row is likely to have or to take.
 func (r *reordering) temporaryValues(col constrainedColumn, at int) (values []string) {

@@ -115,6 +115,7 @@ func writeInAnyOrder(ctx context.Context, t *transaction, rows loggedRows) error
 	if err != nil {
 		return err
 	}
+	rows = t.protectSurvivors(ctx, rows, refersToItself)
 	if refersToItself {
 		switch c, err := p.constraints(); {
 		case err != nil:

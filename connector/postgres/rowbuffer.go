@@ -18,6 +18,19 @@ func (b *rowBuffer) extend(data []byte, eventTime int64) {
 	b.times = append(b.times, eventTime)
 }
 
+// add appends a copy of a row.
+func (b *rowBuffer) add(row []byte, eventTime int64) { b.extend(append(b.data, row...), eventTime) }
+
+// each is the loggedRows of the buffer.
+func (b *rowBuffer) each(fn func(row []byte, eventTime int64) error) error {
+	for i, eventTime := range b.times {
+		if err := fn(b.row(i), eventTime); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // truncate keeps the first n rows.
 func (b *rowBuffer) truncate(n int) {
 	size := 0
@@ -49,6 +62,26 @@ func (b *rowBuffer) reset() {
 
 // rowSource calls fn with each of a sequence of encoded rows, and returns the first error.
 type rowSource func(fn func(row []byte) error) error
+
+// collect returns the rows, which are valid as long as the source keeps them.
+func (s rowSource) collect() (rows [][]byte, _ error) {
+	err := s(func(row []byte) error {
+		rows = append(rows, row)
+		return nil
+	})
+	return rows, err
+}
+
+func sliceSource(rows [][]byte) rowSource {
+	return func(fn func(row []byte) error) error {
+		for _, row := range rows {
+			if err := fn(row); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
 
 // between returns the rows from index from up to index to, without the dead letters.
 func (b *rowBuffer) between(from, to int) rowSource {

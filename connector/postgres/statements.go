@@ -17,8 +17,8 @@ import (
 // insertNewRows inserts the rows that conflict with no other row, and returns the number of the others.
 // The rows must stay valid until it returns.
 func (t *transaction) insertNewRows(ctx context.Context, source rowSource) (ignored int64, _ error) {
-	var rows [][]byte
-	if err := source(func(row []byte) error { rows = append(rows, row); return nil }); err != nil {
+	rows, err := source.collect()
+	if err != nil {
 		return 0, err
 	}
 	return t.insertRows(ctx, rows, "DO NOTHING")
@@ -26,7 +26,44 @@ func (t *transaction) insertNewRows(ctx context.Context, source rowSource) (igno
 
 // changeRows applies deletions and upserts. The rows must stay valid until it returns.
 func (t *transaction) changeRows(ctx context.Context, source rowSource) (omitted int64, _ error) {
-	deletions, upserts, err := t.netChanges(source)
+	rows, err := source.collect()
+	if err != nil {
+		return 0, err
+	}
+	// If a deletion can cascade to other keys of the table, it must not pass any upsert. A TableSink has no such order.
+	keepsOrder := t.config.mode != tableMode && t.table.Cascades && t.table.RefersTo(t.table)
+	for len(rows) > 0 {
+		end := len(rows)
+		if keepsOrder {
+			end = firstLateDeletion(rows)
+		}
+		n, err := t.changeTogether(ctx, rows[:end])
+		if err != nil {
+			return 0, err
+		}
+		omitted += n
+		rows = rows[end:]
+	}
+	return omitted, nil
+}
+
+// firstLateDeletion returns the index of the first deletion that follows an upsert, or else the number of rows.
+func firstLateDeletion(rows [][]byte) int {
+	for i := 1; i < len(rows); i++ {
+		if isDeletion(rows[i]) && !isDeletion(rows[i-1]) {
+			return i
+		}
+	}
+	return len(rows)
+}
+
+// changeTogether applies all deletions in one statement, and then the upserts that they have not undone.
+func (t *transaction) changeTogether(ctx context.Context, rows [][]byte) (omitted int64, _ error) {
+	known, err := t.aliasesWithin(ctx, rows)
+	if err != nil {
+		return 0, err
+	}
+	deletions, upserts, err := t.netChanges(rows, known)
 	if err == nil {
 		err = t.deleteRows(ctx, deletions)
 	}
@@ -48,16 +85,26 @@ func (t *transaction) changeRows(ctx context.Context, source rowSource) (omitted
 	return t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO UPDATE SET %s", catalog.QuoteAll(key), strings.Join(updates, ", ")))
 }
 
+// aliasesWithin returns the aliases among rows, if a deletion may undo an upsert in another spelling. In a TableSink it
+// must not; see protectSurvivors.
+func (t *transaction) aliasesWithin(ctx context.Context, rows [][]byte) (aliases, error) {
+	if t.config.mode == tableMode || firstLateDeletion(rows) == len(rows) || !slices.ContainsFunc(rows, t.unusualKeyTest()) {
+		return nil, nil
+	}
+	return t.queryAliases(ctx, rows)
+}
+
 // netChanges returns all deletions, and the last row of each key unless that row is a deletion, because
-// one statement cannot change a row twice. Keys that are equal only for the server, such as 1.0 and 1.00,
-// fail the upsert, and the search for the bad row then writes them one after the other.
-func (t *transaction) netChanges(source rowSource) (deletions, upserts [][]byte, err error) {
+// one statement cannot change a row twice. Two upserts in spellings that are not known to be one key
+// fail the statement, and the search for the bad row then writes them one after the other.
+func (t *transaction) netChanges(rows [][]byte, known aliases) (deletions, upserts [][]byte, err error) {
 	var key []byte
 	appendKey, last := t.keyAppender(), map[string]int{}
-	err = source(func(row []byte) (err error) {
+	for _, row := range rows {
 		if key, err = appendKey(key[:0], row); err != nil {
-			return err
+			return nil, nil, err
 		}
+		key = known.resolve(key)
 		if earlier, ok := last[string(key)]; ok {
 			upserts[earlier] = nil
 		}
@@ -66,9 +113,8 @@ func (t *transaction) netChanges(source rowSource) (deletions, upserts [][]byte,
 		} else {
 			last[string(key)], upserts = len(upserts), append(upserts, row)
 		}
-		return nil
-	})
-	return deletions, slices.DeleteFunc(upserts, func(row []byte) bool { return row == nil }), err
+	}
+	return deletions, slices.DeleteFunc(upserts, func(row []byte) bool { return row == nil }), nil
 }
 
 // keyAppender returns a function that appends bytes that identify the key of a row.
@@ -111,14 +157,31 @@ func (t *transaction) sameKey() string {
 	var conditions []string
 	for _, at := range t.key {
 		c := t.targets[at]
-		typ := c.Base
-		switch c.Type.OID {
-		case pgtype.NumericOID, pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimeOID, pgtype.TimetzOID, pgtype.IntervalOID:
-			typ = c.Declared // The insert has rounded the key to the column's precision.
-		}
-		conditions = append(conditions, fmt.Sprintf("target.%[1]s::%[2]s = u.%[1]s::%[3]s", catalog.Quote(c.Name), c.Base, typ))
+		conditions = append(conditions, fmt.Sprintf("target.%s::%s %s %s", catalog.Quote(c.Name), c.Base, c.Equals, storedKey(c)))
 	}
 	return strings.Join(conditions, " AND ")
+}
+
+// storedKey returns the SQL for a key column of the table u, as the sink's table stores and compares it.
+func storedKey(c catalog.Column) string {
+	typ := c.Base
+	switch c.Type.OID {
+	case pgtype.NumericOID, pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimeOID, pgtype.TimetzOID, pgtype.IntervalOID:
+		typ = c.Declared // The insert has rounded the key to the column's precision.
+	}
+	sql := fmt.Sprintf("u.%s::%s", catalog.Quote(c.Name), typ)
+	if c.Collation != "" {
+		sql += " COLLATE " + c.Collation
+	}
+	return sql
+}
+
+// rowNumber names the column that numbers the rows of a statement from 1.
+const rowNumber = `"weir row"`
+
+// numbered is like unnest, and adds the column rowNumber.
+func (t *transaction) numbered(columns []int) string {
+	return fmt.Sprintf("(SELECT *, row_number() OVER ()::int AS %s FROM %s) u", rowNumber, t.unnest(columns))
 }
 
 // unnest returns the SQL for the table u, which consists of the parameters of execWithRows.

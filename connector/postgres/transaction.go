@@ -25,6 +25,8 @@ type transaction struct {
 	// targets holds the column of each value, and key the positions of the key's columns.
 	targets []catalog.Column
 	key     []int
+	// locked holds the description of each table that the transaction has locked.
+	locked map[*destination]*catalog.Table
 	// ignored counts the rows that IgnoreConflicts has omitted. omitted counts the other rows that the server
 	// has accepted but not stored, and omittedFrom is the table of the last of those.
 	ignored, omitted int64
@@ -42,24 +44,34 @@ func begin(ctx context.Context, s *session, d *destination, l *layout) (*transac
 	if err := s.checkAttempt(ctx); err != nil {
 		return nil, err
 	}
-	t := &transaction{session: s, deadLetters: deadLetters{session: s}}
+	t := &transaction{session: s, locked: map[*destination]*catalog.Table{}, deadLetters: deadLetters{session: s}}
 	if err := t.use(ctx, d, l); err != nil {
 		return nil, err
 	}
 	return t, nil
 }
 
-// use directs the following rows to the table of d. It locks the table against changes and then describes
-// it again, because the server would misread binary values after a change of a column's type.
+// lock locks the table of d against changes and then describes it again, because the server would misread
+// binary values after a change of a column's type.
+func (t *transaction) lock(ctx context.Context, d *destination) (*catalog.Table, error) {
+	if table := t.locked[d]; table != nil {
+		return table, nil
+	}
+	name := d.table.Name
+	if _, err := t.session.exec(ctx, fmt.Sprintf("LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE", name)); err != nil {
+		return nil, fmt.Errorf("lock table %s: %w", name, err)
+	}
+	table, err := catalog.Describe(ctx, t.session.conn, name)
+	t.locked[d] = table
+	return table, err
+}
+
+// use directs the following rows to the table of d, and locks it.
 func (t *transaction) use(ctx context.Context, d *destination, l *layout) (err error) {
 	if t.layout == l {
 		return nil
 	}
-	name := d.table.Name
-	if _, err := t.session.exec(ctx, fmt.Sprintf("LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE", name)); err != nil {
-		return fmt.Errorf("lock table %s: %w", name, err)
-	}
-	if t.table, err = catalog.Describe(ctx, t.session.conn, name); err != nil {
+	if t.table, err = t.lock(ctx, d); err != nil {
 		return err
 	}
 	if err := t.table.RefuseRules(t.table.InsertRules); err != nil {

@@ -44,6 +44,11 @@ type Column struct {
 	// Base is the name of the type without domains and modifiers, for a cast.
 	Base string
 	Type Type
+	// Equals is the type's operator for equality. That of an extension, such as citext, may be outside the search path, where
+	// a plain = would compare the values as text.
+	Equals string
+	// Collation is the quoted name of the column's collation if that takes different texts for equal, and otherwise empty.
+	Collation string
 	// required is true if an insert must give the column a value.
 	required, generated bool
 }
@@ -99,7 +104,11 @@ const columnsQuery = `WITH RECURSIVE chain(attnum, depth, typid, modifier, not_n
 		FROM chain c JOIN pg_type t ON t.oid = c.typid WHERE t.typtype = 'd' OR t.typcategory = 'A' AND t.typelem <> 0)
 	SELECT a.attname::text, format_type(a.atttypid, a.atttypmod), format_type(t.oid, -1), t.oid,
 		t.typtype = 'e' OR t.typreceive::text IN ('textrecv', 'varcharrecv', 'bpcharrecv', 'citextrecv', 'json_recv'),
-		c.modifier, c.not_null, c.not_null AND NOT c.has_default, a.attgenerated <> '' OR a.attidentity = 'a'
+		c.modifier, c.not_null, c.not_null AND NOT c.has_default, a.attgenerated <> '' OR a.attidentity = 'a',
+		coalesce((SELECT format('OPERATOR(%s.=)', oprnamespace::regnamespace) FROM pg_operator
+			WHERE oprname = '=' AND oprleft = t.oid AND oprright = t.oid AND oprnamespace = t.typnamespace), '='),
+		coalesce((SELECT format('%s.%I', collnamespace::regnamespace, collname) FROM pg_collation
+			WHERE oid = a.attcollation AND NOT collisdeterministic), '')
 	FROM chain c JOIN pg_type t ON t.oid = c.typid JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attnum = c.attnum
 	WHERE t.typtype <> 'd' ORDER BY c.attnum, c.depth`
 
@@ -121,7 +130,7 @@ func Describe(ctx context.Context, conn *client.Connection, name TableName) (*Ta
 	var c Column
 	var modifier int32
 	rows, _ := conn.Query(ctx, columnsQuery, t.OID)
-	_, err = pgx.ForEachRow(rows, []any{&c.Name, &c.Declared, &c.Base, &c.Type.OID, &c.Type.Textual, &modifier, &c.Type.NotNull, &c.required, &c.generated}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&c.Name, &c.Declared, &c.Base, &c.Type.OID, &c.Type.Textual, &modifier, &c.Type.NotNull, &c.required, &c.generated, &c.Equals, &c.Collation}, func() error {
 		c.Type.applyModifier(modifier, jobcontext.From(ctx).Postgres)
 		if n := len(t.Columns); n == 0 || t.Columns[n-1].Name != c.Name {
 			t.Columns = append(t.Columns, c)
