@@ -216,10 +216,8 @@ func (w *writer) Write(vals []opaque, times []int64) error {
 	return nil
 }
 
+// Flush also waits with NoGuarantee, for which the engine calls it only at the end of the input.
 func (w *writer) Flush(ctx context.Context) error {
-	if w.config.delivery == connector.None {
-		return w.explain(w.produced.failure())
-	}
 	return w.explain(flush(ctx, w.client, &w.produced))
 }
 
@@ -229,7 +227,7 @@ func (w *writer) PreCommit(int64) ([]committable, error) {
 
 func (w *writer) Committed(int64) error { return nil }
 
-// Close closes the client. With NoGuarantee, Flush does not wait, so Close first waits up to
+// Close closes the client. With NoGuarantee, a stop calls no Flush, so Close first waits up to
 // closeTimeout for the records in flight.
 func (w *writer) Close() error {
 	defer w.output.close()
