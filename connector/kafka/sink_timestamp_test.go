@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -303,4 +304,22 @@ func TestPositionsByTimeFollowTheEventTimeHeader(t *testing.T) {
 		c.writeAt(backfill, times[:4]...)
 		wantValues(t, c.read(Source(backfill, text{}, Until(Timestamp(daysAgo(5))), c.brokers()), 1), numbers(0, 4)...)
 	})
+}
+
+// The brokers name the oldest record for this time. Only its header shows that it precedes the time.
+func TestStartTimeWithinATruncatedBackfillLeavesNoGap(t *testing.T) {
+	parallel(t)
+	c := newCluster(t)
+	topic := c.topicWith(weekOfRetention)
+	c.writeAt(topic, daysAgo(30).UnixMilli(), daysAgo(20).UnixMilli(), daysAgo(10).UnixMilli())
+	c.deleteBefore(topic, 1)
+	ctx, log := loggingContext()
+	source := Source(topic, text{}, StartAt(Timestamp(daysAgo(15))), Until(Latest()), c.brokers())
+	run, err := connectortest.StartSource(source, 1, nil, ctx)
+	expect.NoError(t, err)
+	expect.NoError(t, errors.Join(run.Run(c.deadline()), run.Close()))
+	wantValues(t, run.Values(), "2")
+	if strings.Contains(log.String(), "WARN") {
+		t.Errorf("the log is\n%s", log)
+	}
 }
