@@ -28,10 +28,27 @@ func (j *job) configureDryRun(onFlink bool) (err error) {
 		err = errors.New("a dry run writes local files, so it does not run on Flink: use the command run, which also restores the snapshots of a job on Flink")
 	default:
 		if j.dryRunDir, err = dryrun.NewDir(j.text(config.DryRunDir), j.text(config.CheckpointDir)); err == nil {
-			return j.dryRunDir.Redirect(j.graph)
+			return errors.Join(j.dryRunDir.Redirect(j.graph), j.checkAsyncCalls())
 		}
 	}
 	return fmt.Errorf("%s: %s: %w", j.values.Value(config.DryRunDir).Origin, config.DryRunDir, err)
+}
+
+// checkAsyncCalls refuses the asynchronous operators of a dry run, unless the user has allowed them. Weir cannot tell
+// a lookup from a call that delivers a result.
+func (j *job) checkAsyncCalls() error {
+	if config.Get[bool](j.values, config.DryRunAsyncCalls) {
+		return nil
+	}
+	var errs []error
+	for _, n := range j.graph.Nodes {
+		if n.Asynchronous {
+			errs = append(errs, fmt.Errorf("%s: operator %q calls another system, so a dry run could publish results through it: "+
+				"if its function only reads, or skips its writes when connector.IsDryRun(ctx) is true, pass --allow-async-calls (%s)",
+				n.Site, n.ID, config.DryRunAsyncCalls))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // dryRunEngine copies the snapshot of the production job before its engine runs.
@@ -86,7 +103,7 @@ func (e *dryRunEngine) Run(ctx context.Context) (err error) {
 			return e.fail(err)
 		}
 	}
-	e.log.Warn("dry run: the job opens no sink, takes no checkpoint and serves no HTTP, but its own functions still make their calls to other systems",
+	e.log.Info("dry run: the job opens no sink, takes no checkpoint and serves no HTTP, but its own functions still make their calls to other systems",
 		"from", from, "results", string(e.dir))
 	return e.engine.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true }))
 }

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+
+	"github.com/weirstream/weir/connector"
 )
 
 // inFlight is the largest number of requests per subtask.
@@ -29,6 +31,9 @@ func newClient(url string) client {
 
 // deliver posts an event. A crash can repeat the call, so the server must recognize the event by its id.
 func (c client) deliver(ctx context.Context, m message) (message, error) {
+	if connector.IsDryRun(ctx) {
+		return m, nil // A rehearsal with --allow-async-calls must not reach the customers.
+	}
 	body, err := json.Marshal(m.Value)
 	if err != nil {
 		return m, err

@@ -7,6 +7,7 @@ const (
 	StartAt           = "execution.start-at"
 	PublishFrom       = "execution.publish-from"
 	DryRunDir         = "execution.dry-run.dir"
+	DryRunAsyncCalls  = "execution.dry-run.allow-async-calls"
 	UntilCaughtUp     = "execution.until-caught-up"
 	FailIfInterrupted = "execution.fail-if-interrupted"
 	OvertakeQuiet     = "execution.overtake-quiet-inputs"
