@@ -116,7 +116,7 @@ func (s *Sequence[T]) Bounded() bool { return s.n >= 0 }
 func (s *Sequence[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
 
 // EnumeratorCodec returns the codec of the enumerator's state.
-func (s *Sequence[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
+func (s *Sequence[T]) EnumeratorCodec() codec.Codec[Enumeration] { return inputCodec{records: s.n} }
 
 // NewEnumerator creates the enumerator. It returns an error if an option is invalid.
 func (s *Sequence[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {

@@ -83,11 +83,9 @@ func (e *enumerator) Start() error {
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started && len(e.unassigned) > 0:
-		e.comparePaths()
 		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)
 	case e.started:
 		e.ready = true // a bounded source discovers its files only once
-		e.comparePaths()
 		if e.seen.first.paths != "" {
 			// The engine regards a call without a delay as a part of the source's start, and would wait for it.
 			e.ctx.CallAsync(e.config.listForComparison, e.relistedAtEnd, time.Nanosecond, 0)

@@ -9,6 +9,7 @@
 package file
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -70,7 +71,7 @@ const (
 // "report[1].log", is a pattern only if no file or directory has that name.
 //
 // Without [Watch] the source is bounded: it reads the files that exist when the job first starts.
-// After a restore it warns if its paths or their files have changed.
+// A restore with other paths is refused. If their files have changed, a finished job is refused, and any other warns.
 // The formats in this package produce no timestamps; assign them with a watermark strategy. An
 // invalid argument or option fails the job with a fatal error.
 func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
@@ -306,7 +307,7 @@ func (s *Files[T]) Bounded() bool { return s.config.every <= 0 }
 func (s *Files[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
 
 // EnumeratorCodec returns the codec of the enumerator's state.
-func (s *Files[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
+func (s *Files[T]) EnumeratorCodec() codec.Codec[Enumeration] { return inputCodec{config: &s.config} }
 
 // NewEnumerator creates the enumerator. It returns a fatal error if the configuration is invalid.
 func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
@@ -314,6 +315,9 @@ func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restore
 		return nil, s.config.err
 	}
 	e := newEnumerator(ctx, &s.config, s.format.Splittable(), restored)
+	if err := e.checkPaths(); err != nil {
+		return nil, errors.Join(err, e.release())
+	}
 	e.order = newTimeOrder(ctx.Context(), previewOf(s.format))
 	return e, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -15,7 +16,7 @@ const readsFirstListing = "but a bounded source reads only the files of its firs
 	"start with --fresh or with another checkpoint directory; to keep the state, add file.Watch and file.RereadChanged, " +
 	"which read all files again"
 
-// firstListing describes the input of a bounded source, so that a restored source can warn if it is given other input.
+// firstListing describes the input of a bounded source, so that a restored source can detect other input.
 type firstListing struct {
 	// paths holds the targets of the source. It is empty if the restored state has no first listing.
 	paths string
@@ -46,35 +47,65 @@ func digestOf(f Info) int64 {
 	return int64(binary.LittleEndian.Uint64(sum[:]) & math.MaxInt64)
 }
 
-// comparePaths warns if a restored bounded source has other targets than at its first start. It needs no listing, which a
-// job that is almost finished might not await.
-func (e *enumerator) comparePaths() {
-	first, now := e.seen.first.paths, newFirstListing(e.config, nil).paths
-	if first != "" && first != now {
-		e.warnOfOtherInput("the paths have changed from " + first + " to " + now)
+// otherPaths describes how the targets of c differ from those of the first start, or returns "".
+func (l firstListing) otherPaths(c *sourceConfig) string {
+	if now := newFirstListing(c, nil).paths; l.paths != "" && l.paths != now {
+		return "the paths have changed from " + l.paths + " to " + now
 	}
+	return ""
 }
 
-// listForComparison returns a listing, or nil if it fails. A source that has nothing left to assign needs no listing, so a
+// otherFiles describes how the files of the same targets differ from those of the first start, or returns "".
+func (l firstListing) otherFiles(c *sourceConfig, files []Info) string {
+	if now := newFirstListing(c, files); now.paths == l.paths && now != l {
+		return "files of " + now.paths + " were added, modified or removed"
+	}
+	return ""
+}
+
+// checkPaths refuses a restored bounded source that has other targets than at its first start.
+func (e *enumerator) checkPaths() error {
+	if change := e.seen.first.otherPaths(e.config); change != "" && e.config.every <= 0 {
+		return invalid("file source: " + change + ", " + readsFirstListing)
+	}
+	return nil
+}
+
+// listDetached returns a listing that ends with ctx. A source that has nothing left to assign needs no listing, so a
 // mount that hangs must not hold up the job's end. The listing therefore has its own goroutine and connection, which
 // outlive ctx if the storage ignores ctx.
-func (c *sourceConfig) listForComparison(ctx context.Context) (any, error) {
-	result := make(chan any, 1)
+func (c *sourceConfig) listDetached(ctx context.Context) ([]Info, error) {
+	var found []Info
+	done := make(chan error, 1)
 	go func() {
-		defer close(result)
-		defer func() { _ = recover() }() // A panic is one more way for the listing to fail.
-		s, release := c.connect()
-		defer func() { _ = release() }()
-		if found, err := c.list(ctx, s); err == nil {
-			result <- listing{files: found}
-		}
+		defer func() {
+			if p := recover(); p != nil {
+				done <- fmt.Errorf("file source: the listing has panicked: %v", p)
+			}
+		}()
+		done <- c.listOnOwnConnection(ctx, &found)
 	}()
 	select {
-	case l := <-result:
-		return l, nil
+	case err := <-done:
+		return found, err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+func (c *sourceConfig) listOnOwnConnection(ctx context.Context, found *[]Info) (err error) {
+	s, release := c.connect()
+	defer func() { _ = release() }()
+	*found, err = c.list(ctx, s)
+	return err
+}
+
+// listForComparison returns a listing, or nil if it fails.
+func (c *sourceConfig) listForComparison(ctx context.Context) (any, error) {
+	if found, err := c.listDetached(ctx); err == nil {
+		return listing{files: found}, nil
+	}
+	return nil, ctx.Err()
 }
 
 // relistedAtEnd handles the result of listForComparison.
@@ -85,15 +116,11 @@ func (e *enumerator) relistedAtEnd(result any, _ error) error {
 	return nil
 }
 
-// compareFiles warns if the same targets have other files than at the first start.
+// compareFiles warns if the same targets have other files than at the first start. It must not refuse, because a job that
+// was interrupted could then never finish in a directory that still receives files.
 func (e *enumerator) compareFiles(l listing) {
-	if now := newFirstListing(e.config, l.files); now.paths == e.seen.first.paths && now != e.seen.first {
-		e.warnOfOtherInput("files of " + now.paths + " were added, modified or removed")
-	}
-}
-
-func (e *enumerator) warnOfOtherInput(change string) {
-	if health.FirstTime(e.ctx.Context(), change) {
+	change := e.seen.first.otherFiles(e.config, l.files)
+	if change != "" && health.FirstTime(e.ctx.Context(), change) {
 		e.ctx.Logger().Warn("file source: " + change + ", " + readsFirstListing)
 	}
 }

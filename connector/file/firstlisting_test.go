@@ -21,7 +21,6 @@ func TestRestoredBoundedSourceWarnsOfOtherInput(t *testing.T) {
 	}{
 		"nothing":        {func(*watch) {}, ""},
 		"failed listing": {func(w *watch) { w.tree.change(func(f tree) { clear(f) }) }, ""},
-		"path":           {func(w *watch) { w.opts = []Option{Paths("in/a")} }, "from in to in, in/a"},
 		"new file":       {func(w *watch) { w.put("c", "3\n", epoch) }, otherFiles},
 		"edited file":    {func(w *watch) { w.put("a", "9\n", epoch.Add(time.Second)) }, otherFiles},
 	} {
@@ -40,6 +39,28 @@ func TestRestoredBoundedSourceWarnsOfOtherInput(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The snapshot is that of an earlier release, which has no description of the input.
+func TestOtherInputOfAFinishedSource(t *testing.T) {
+	stored, err := os.ReadFile("testdata/enumeration-first.bin")
+	expect.NoError(t, err)
+	watching(t, func(t *testing.T, w *watch) {
+		w.readBounded()
+		wantChange := func(path, want string) {
+			t.Helper()
+			s := Source(path, Lines(), In(FS(only{w.tree})))
+			if got, err := (inputCodec{config: &s.config}).InputChange(t.Context(), stored); got != want || err != nil {
+				t.Errorf("got %q, %v; want %q", got, err, want)
+			}
+		}
+		wantChange("in", "")
+		wantChange("in/a", "the paths have changed from in to in/a")
+		w.put("c", "3\n", epoch)
+		wantChange("in", "files of in were added, modified or removed")
+		w.tree.change(func(f tree) { clear(f) })
+		wantChange("in", "")
+	})
 }
 
 // hanging is a storage whose listing ignores its context until the channel is closed.

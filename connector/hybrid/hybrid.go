@@ -134,7 +134,11 @@ func (s *Source[T]) SplitCodec() codec.Codec[Split] {
 
 // EnumeratorCodec returns the codec of the enumerator's state.
 func (s *Source[T]) EnumeratorCodec() codec.Codec[Enumeration] {
-	return renamedCodec[Enumeration]{codec.JSON[Enumeration](), "weir.hybrid.enumeration"}
+	c := inputCodec{renamedCodec: renamedCodec[Enumeration]{codec.JSON[Enumeration](), "weir.hybrid.enumeration"}}
+	for _, m := range s.members {
+		c.members = append(c.members, m.input())
+	}
+	return c
 }
 
 // check returns a fatal error if any source but the last is unbounded.

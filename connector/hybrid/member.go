@@ -14,6 +14,7 @@ import (
 type member[T any] interface {
 	bounded() bool
 	abilities() ability.Set
+	input() ability.Input
 	// position determines the start position of the source.
 	position(ctx context.Context, handed []byte) ([]byte, error)
 	open(position []byte) (openedSource[T], error)
@@ -69,6 +70,7 @@ type fixed[T any] struct{ source anySource[T] }
 type anySource[T any] interface {
 	openedSource[T]
 	Bounded() bool
+	input() ability.Input
 	describe(s Split) string
 }
 
@@ -78,11 +80,14 @@ func eraseTypes[T any, S connector.Split, E any](s connector.Source[T, S, E]) an
 
 func (f fixed[T]) bounded() bool                                  { return f.source.Bounded() }
 func (f fixed[T]) abilities() ability.Set                         { return f.source.abilities() }
+func (f fixed[T]) input() ability.Input                           { return f.source.input() }
 func (fixed[T]) position(context.Context, []byte) ([]byte, error) { return nil, nil }
 func (f fixed[T]) open([]byte) (openedSource[T], error)           { return f.source, nil }
 func (f fixed[T]) describe(s Split) string                        { return f.source.describe(s) }
 
 func (s typed[T, S, E]) abilities() ability.Set { return ability.Of(s.Source) }
+
+func (s typed[T, S, E]) input() ability.Input { return ability.InputOf(s.EnumeratorCodec()) }
 
 func (s typed[T, S, E]) describe(split Split) string { return position(s.SplitCodec(), split) }
 
@@ -99,6 +104,8 @@ func (s switched[T, S, E]) abilities() ability.Set {
 	assumed.ReportsBacklog = func() bool { return s.Endless }
 	return assumed
 }
+
+func (switched[T, S, E]) input() ability.Input { return ability.InputOf(nil) }
 
 // describe names only the format, because the source does not exist yet.
 func (s switched[T, S, E]) describe(split Split) string { return "as a " + split.Format }

@@ -113,7 +113,8 @@ func Until(p Position) SourceOption {
 // A mirror with a filter lacks the sequences of other subjects, which look like deleted messages. There, only
 // the sequences before the mirror's oldest message count as missing.
 //
-// Messages that were already deleted when the job first started are not missing, unless [Sequence] names one.
+// Messages that were already deleted when the job first started are not missing, unless [Sequence] names one, or
+// [Timestamp] precedes the oldest message.
 func SkipMissing() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.skipMissing = true })
 }
@@ -147,7 +148,9 @@ func (s *StreamSource[T]) ReassignSplits() bool { return true }
 func (s *StreamSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
 
 // EnumeratorCodec returns the codec that stores the enumerator's state in snapshots.
-func (s *StreamSource[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
+func (s *StreamSource[T]) EnumeratorCodec() codec.Codec[Enumeration] {
+	return inputCodec{config: &s.config}
+}
 
 // NewEnumerator creates the enumerator. It does not connect.
 func (s *StreamSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {

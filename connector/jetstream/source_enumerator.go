@@ -3,6 +3,7 @@ package jetstream
 import (
 	"context"
 	"slices"
+	"time"
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
@@ -139,13 +140,44 @@ func (e *enumerator) firstCursor(ctx context.Context, c *connection) (first curs
 			return first, err
 		}
 	}
-	if e.start.kind == atTime && firstOf(info) > 1 && first.Next == firstOf(info) && (info.State.Msgs == 0 || e.start.time.Before(info.State.FirstTime)) {
-		e.ctx.Logger().Warn("the JetStream source begins at the oldest message, and the stream has deleted earlier ones, so messages since the start position may be missing",
-			"stream", c.stream, "position", e.start.String())
+	if err := e.checkGap(info); err != nil {
+		return first, err
 	}
-	limited := info.Config.MaxMsgs > 0 || info.Config.MaxBytes > 0 || info.Config.MaxAge > 0
-	first.AtEdge = limited && e.start.kind != atSequence && info.State.Msgs > 0 && first.Next == firstOf(info)
+	first.AtEdge = isLimited(&info.Config) && e.start.kind != atSequence && info.State.Msgs > 0 && first.Next == firstOf(info)
 	return first, countHoles(ctx, c, info, &first)
+}
+
+// isLimited reports whether a stream deletes its oldest messages, whatever their subjects.
+func isLimited(stream *natsjs.StreamConfig) bool {
+	return stream.MaxMsgs > 0 || stream.MaxBytes > 0 || stream.MaxAge > 0
+}
+
+// checkGap refuses a start time after which the stream may have deleted messages, unless the source has SkipMissing.
+func (e *enumerator) checkGap(info *natsjs.StreamInfo) error {
+	hasDeleted := firstOf(info) > max(1, int64(info.Config.FirstSeq))
+	// Like compaction, such a limit deletes only messages that later messages have replaced.
+	onlyReplaces := info.Config.MaxMsgsPerSubject > 0 && !isLimited(&info.Config)
+	if e.start.kind != atTime || !hasDeleted || onlyReplaces || startsAfterDeletions(e.start.time, &info.State) {
+		return nil
+	}
+	if e.config.skipMissing {
+		e.ctx.Logger().Warn("the stream may have deleted messages after the start time; the source begins at the oldest message, as jetstream.SkipMissing allows",
+			"stream", e.config.stream, "position", e.start.String())
+		return nil
+	}
+	return fatalf("the source cannot start at %v, because the stream %s has deleted all earlier messages, and perhaps later ones, which would leave a gap; "+
+		"start with --fresh at a time after the oldest message, or accept the gap with jetstream.SkipMissing", e.start, e.config.stream)
+}
+
+// startsAfterDeletions reports whether the messages before a stream's oldest message are known to precede start.
+func startsAfterDeletions(start time.Time, s *natsjs.StreamState) bool {
+	switch {
+	case s.Msgs > 0:
+		return !start.Before(s.FirstTime)
+	case s.LastTime.Unix() > 0: // An empty stream may remember the time of its last message.
+		return start.After(s.LastTime)
+	}
+	return start.After(time.Now())
 }
 
 // checkFilters refuses a filter that can match nothing, which would look like a quiet stream.

@@ -60,6 +60,56 @@ func TestRealPositions(t *testing.T) {
 	}
 }
 
+func TestRealStartTimeLeavesNoGap(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	for _, v := range numbers(1, 4) {
+		f.Put("s.a", v)
+	}
+	second, err := f.stream.GetMsg(t.Context(), 2)
+	expect.NoError(t, err)
+	read := func(from time.Time, opts ...SourceOption) ([]string, error) {
+		return readAll(t, f.source(append(opts, StartAt(Timestamp(from)), Until(Latest()))...), nil)
+	}
+	wantRead := func(want []string, from time.Time, opts ...SourceOption) {
+		t.Helper()
+		got, err := read(from, opts...)
+		expect.NoError(t, err)
+		wantValues(t, got, want)
+	}
+	early := second.Time.Add(-time.Hour)
+	f.purge(natsjs.WithPurgeSequence(2))
+	_, err = read(early)
+	wantFatal(t, err, "gap", "jetstream.SkipMissing")
+	wantRead(numbers(2, 4), early, SkipMissing())
+	wantRead(numbers(2, 4), second.Time)
+
+	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgsPerSubject = 1 })
+	wantRead(numbers(3, 4), early)
+
+	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgsPerSubject = -1 })
+	f.purge()
+	_, err = read(early)
+	wantFatal(t, err, "gap")
+	wantRead(nil, second.Time.Add(time.Hour))
+}
+
+func TestOtherInputOfAFinishedSource(t *testing.T) {
+	stored, err := enumerationCodec{}.Append(nil, Enumeration{enumeration{Stream: "S", Filters: []string{"s.a"}, Bounded: true}})
+	expect.NoError(t, err)
+	for want, s := range map[string]*StreamSource[string]{
+		"the subjects [s.a] of stream S starting at earliest until latest": Source("S", codec.String(), Subjects("s.a"), Until(Latest())),
+		"the subjects [s.b] of stream S starting at earliest":              Source("S", codec.String(), Subjects("s.b")),
+		"the subjects [s.a] of stream T starting at sequence 2":            Source("T", codec.String(), Subjects("s.a"), StartAt(Sequence(2))),
+	} {
+		input := inputCodec{config: &s.config}
+		change, err := input.InputChange(t.Context(), stored)
+		if got := input.DescribeInput(); got != want || err != nil || (change == "") != s.Bounded() {
+			t.Errorf("%s: described as %q, with the change %q, %v", want, got, change, err)
+		}
+	}
+}
+
 func TestRealSourceRefusals(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

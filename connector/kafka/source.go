@@ -180,7 +180,7 @@ const (
 )
 
 // OnMissingOffset sets the policy for a next offset that does not exist. Skipped offsets are
-// counted as "offsetsSkipped".
+// counted as "offsetsSkipped". With a policy other than FailOnMissing, a start time before the oldest record begins at that record.
 func OnMissingOffset(m MissingOffset) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.missing = m })
 }
@@ -223,7 +223,9 @@ func (s *TopicSource[T]) ReportsBacklog() bool {
 func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{s.config.decimalFields} }
 
 // EnumeratorCodec returns the codec that stores the enumerator's state in snapshots.
-func (s *TopicSource[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }
+func (s *TopicSource[T]) EnumeratorCodec() codec.Codec[Enumeration] {
+	return inputCodec{config: &s.config}
+}
 
 // NewEnumerator creates the enumerator. It does not connect.
 func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
@@ -241,6 +243,9 @@ func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], re
 	c = c.withJobConfig(ctx.Context())
 	if c.startsOver(ctx, restored) {
 		restored = &Enumeration{Known: restored.Known, Unassigned: restored.Unassigned}
+	}
+	if err := c.checkBoundedTopics(restored); err != nil {
+		return nil, err
 	}
 	if at, ok := connector.ChooseStart(ctx, c.start.identity(), restored != nil && restored.Started); ok {
 		c.start = Timestamp(at)

@@ -25,8 +25,10 @@ type discovery struct {
 	topics map[string]kadm.TopicDetail
 	// found holds the splits of the new partitions, with resolved offsets.
 	found []Split
-	// truncated names the partitions that may have lost records after the start time.
+	// truncated names the partitions of a table that have lost their oldest records.
 	truncated []string
+	// gaps names the partitions that may have lost records after the start time.
+	gaps []string
 	// expired names the partitions that have lost the start offsets of an earlier attempt.
 	expired []string
 	// repeats is true if the splits have the offsets of an earlier attempt, and the user should be warned of that.
@@ -91,8 +93,11 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 	if err == nil && !started && d.first != nil {
 		err = d.reuseFirst(ctx, found)
 	}
-	if err == nil && !started && (d.config.start.kind == timestamp || d.config.table) {
-		found.truncated, err = resolver{adm: d.adm}.truncated(ctx, found.found)
+	if err == nil && !started {
+		found.gaps, err = d.gaps(ctx, found)
+	}
+	if err == nil && !started && d.config.table {
+		found.truncated, err = d.truncated(ctx, found.found)
 	}
 	return found, err
 }

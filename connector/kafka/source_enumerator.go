@@ -133,6 +133,9 @@ func (e *enumerator) discovered(result any, err error) error {
 	if err := e.checkTopics(d); err != nil {
 		return err
 	}
+	if err := e.checkGaps(d.gaps); err != nil {
+		return err
+	}
 	if allRecreated {
 		health.WarnOnce(e.ctx.Context(), otherClusterWarning)
 	}
@@ -147,12 +150,9 @@ func (e *enumerator) discovered(result any, err error) error {
 			"the oldest records; enable checkpoints with --checkpoint-dir to resume where the job was",
 			"partitions", d.expired)
 	}
-	if len(d.truncated) > 0 && e.config.table {
+	if len(d.truncated) > 0 {
 		e.ctx.Logger().Warn("kafka has deleted the oldest records of the table's topic, so the table may lack rows; set cleanup.policy=compact, and write all rows again",
 			"partitions", d.truncated)
-	} else if len(d.truncated) > 0 {
-		e.ctx.Logger().Warn("kafka has deleted all records before the start position, and perhaps later records, so the first results may be incomplete; start at a time within the topic's retention",
-			"position", e.config.start.String(), "partitions", d.truncated)
 	}
 	has := e.partitionsWithSplit()
 	isAdded := func(s Split) bool { return !has[s.partition()] && e.knowsTopicOf(s) }

@@ -44,6 +44,9 @@ func Latest() Position { return Position{kind: latest} }
 // Timestamp returns the position of the first record whose timestamp is t or later. If a partition
 // has no such record, the position is Latest. The header [HeaderEventTime] takes the place of a
 // record's timestamp. The brokers cannot search it, so the source reads past such records itself.
+//
+// As a start position it ends the job if retention has deleted all earlier records of a partition, because later
+// ones may be missing too; see OnMissingOffset.
 func Timestamp(t time.Time) Position { return Position{kind: timestamp, millis: t.UnixMilli()} }
 
 // Committed returns the position that a consumer group has committed. The fallback applies to

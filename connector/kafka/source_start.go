@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -33,19 +32,4 @@ func (c *sourceConfig) startsOver(ctx connector.EnumeratorContext[Split], restor
 	ctx.Logger().Info("the job has only its early checkpoint, and the Kafka source reads none of the topics in it, " +
 		"so it applies its start position")
 	return true
-}
-
-// truncated returns the splits that begin at the oldest record of a partition whose earlier records
-// were deleted.
-func (r resolver) truncated(ctx context.Context, splits []Split) (names []string, err error) {
-	oldest, err := r.resolve(ctx, Earliest(), partitionsOf(splits))
-	if err != nil {
-		return nil, fmt.Errorf("list the earliest offsets: %w", err)
-	}
-	for _, s := range splits {
-		if s.Next > 0 && s.Next <= oldest[s.partition()] {
-			names = append(names, s.partition().String())
-		}
-	}
-	return names, nil
 }

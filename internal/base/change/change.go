@@ -9,7 +9,7 @@ import (
 )
 
 // Rebuild is the remedy for a change that the stored state cannot serve.
-const Rebuild = "restore with the old declaration, or rebuild the state from the input with --fresh --start-at TIME --publish-from TIME"
+const Rebuild = "restore with the old declaration, or rebuild the state from the input with --fresh --publish-from TIME"
 
 // Kind classifies a Note.
 type Kind uint8

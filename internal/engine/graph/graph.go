@@ -115,6 +115,8 @@ type Node struct {
 	KeyFunction any
 	// Aggregator is the Kind of the aggregator of a window or of a running aggregate, or "".
 	Aggregator string
+	// Total is true for a running aggregate that never forgets a key, so that each result depends on all earlier records.
+	Total bool
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.

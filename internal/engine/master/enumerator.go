@@ -45,9 +45,13 @@ type enumerator struct {
 	// startTime is nil unless --start-at applies to the source.
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
-	sourceStart   jobcontext.SourceStart
-	load          jobcontext.Load
-	reload        []string
+	// startRefusal is the error of a source that uses startTime, or nil.
+	startRefusal error
+	// input is snapshot.Operator.Input.
+	input       string
+	sourceStart jobcontext.SourceStart
+	load        jobcontext.Load
+	reload      []string
 
 	// running is true while run executes. awaited counts the calls for which a
 	// barrier is waiting.
@@ -193,6 +197,9 @@ func (e *enumerator) start() error {
 		return err
 	}
 	e.inner = inner
+	if e.startRefusal != nil && !e.startTime.Ignored() {
+		return e.startRefusal
+	}
 	if err := inner.Start(); err != nil {
 		return err
 	}

@@ -128,6 +128,8 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		if factory, ok := n.Body.(stage.SourceFactory); ok {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
 			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)
+			m.enumerators[n.ID].startRefusal = m.startRefusal(n)
+			m.enumerators[n.ID].input = n.Input().DescribeInput()
 			m.enumerators[n.ID].sourceStart = m.sourceStart(n, sources[n.ID])
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
 			m.enumerators[n.ID].attempt = m.attempt

@@ -27,6 +27,7 @@ func (m *Master) Recover(ctx context.Context) error {
 	o.Describer = newDescriber(m.cfg.Graph)
 	o.StateRequired = m.cfg.Graph.StateRequired
 	o.Reprocess = m.cfg.Graph.Reprocess
+	o.OtherInput = m.otherInput
 	if m.cfg.Reader != nil {
 		o.Verify = m.download
 	}

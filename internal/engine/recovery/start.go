@@ -1,7 +1,9 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/internal/base/killpoint"
@@ -115,6 +117,9 @@ func (s *starter) begin(ctx context.Context) (err error) {
 // comes first. A refused start then leaves the job where it was.
 func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	from, err := s.choose(ctx)
+	if errors.Is(err, ErrFinished) {
+		err = cmp.Or(s.checkFinishedInput(ctx), err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s in %s: %w", s.Job, s.Blobs, withScratchLoss(err, s.view.acknowledges()))
 	}

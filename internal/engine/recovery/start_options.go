@@ -60,6 +60,9 @@ type StartOptions struct {
 	// in the ledger. It checks that the job is compatible with a.Restored and returns the
 	// committers by operator id. It must change nothing that outlives the process. It may be nil.
 	Prepare func(ctx context.Context, a *Attempt) (map[string]stage.Committer, error)
+	// OtherInput describes how the job's input differs from the input with which it has finished, or returns "".
+	// It may be nil.
+	OtherInput func(ctx context.Context, final *snapshot.Metadata) (string, error)
 	// Describer describes splits and committables in messages. It may be nil.
 	Describer Describer
 	// After is the previous attempt of this process, or 0 for its first attempt. If another process

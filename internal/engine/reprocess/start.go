@@ -12,7 +12,7 @@ import (
 
 // Resolve returns the times of an attempt, and logs their effect. stored are the times of the run
 // that the attempt continues. restores is true if the attempt restores a snapshot. Resolve returns
-// an error if a start from scratch would publish a partial window.
+// an error if a start from scratch would publish a partial window, total or table.
 func Resolve(g *graph.Graph, stored snapshot.Reprocess, restores bool, log *slog.Logger) (snapshot.Reprocess, error) {
 	asked := g.Reprocess
 	if restores && asked.StartAt != nil {
@@ -55,10 +55,14 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 		switch {
 		case n.Role == graph.Source && n.EventTime != graph.NoEventTime:
 			r.Sources = append(r.Sources, n.ID)
+			if err := CheckTotals(g, n); err != nil && n.Input().StartsAtTime() {
+				return err
+			}
 		case hasFixedWindows(n):
 			for w := range n.Windows.Assigner.Windows(from - 1) {
 				from = w.End
 			}
+		case needsAllRecords(n): // CheckTotals decides.
 		case n.Role == graph.Operator && n.Stateful && !n.Asynchronous && !n.ReplacesEventTime():
 			unbounded = append(unbounded, n.ID)
 		}
@@ -75,7 +79,7 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 			Format(*r.StartAt), Format(latest), limiting, Format(*r.PublishFrom))
 	}
 	if len(unbounded) > 0 {
-		log.Warn("the results of these operators are incomplete where they depend on records before --start-at, as running totals, broadcast rules and long sessions do",
+		log.Warn("the results of these operators are incomplete where they depend on records before --start-at, as broadcast rules, long sessions and the state of functions can",
 			"operators", unbounded, "start_at", Format(*r.StartAt))
 	}
 	return nil

@@ -102,6 +102,19 @@ func TestFreshIsNotRepeatedAfterAFailover(t *testing.T) {
 	f.wantCountsAndSums(in.end)
 }
 
+func TestFinishedJobIsRefusedWithOtherInput(t *testing.T) {
+	f, in := newFixture(t), newFeed(100).release(100)
+	f.countAndSum(in)
+	f.job.Restore.Fresh = true
+	f.start().finish()
+	f.build(func(j *stream.Job) stream.Stream[record] { return count(read(j, "other", in)) })
+	f.job.Restore.Fresh = false
+	f.start().wantFailure(true, `source "other": it is new`, "pass --fresh=2")
+	f.job.Restore.Fresh, f.job.Restore.Nth = true, 2
+	f.start().finish()
+	f.wantRows(counts, append(countsOf(in.end), countsOf(in.end)...))
+}
+
 func TestMasterRemovesStaleFiles(t *testing.T) {
 	f, in := newFixture(t), newFeed(100).release(50)
 	f.countAndSum(in)

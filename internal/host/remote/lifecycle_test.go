@@ -223,6 +223,29 @@ func TestRestoreIsRefusedBesideTheClustersSavepoint(t *testing.T) {
 	f.wantCountsAndSums(in.end)
 }
 
+func TestRewindAppliesOnceForEachNumber(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(0)
+	f.countAndSum(in)
+	e := f.start()
+	e.checkpoint()
+	f.must(e.Request(frame.Stop, savepointURL))
+	e.finish()
+	in.release(in.end)
+	run := func(id string, r remote.Restore) *execution {
+		f.host.JobID, f.job.Restore = id, r
+		return f.start()
+	}
+	run("second", remote.Restore{}).finish()
+
+	rewind := remote.Restore{Path: savepointURL, Rewind: true}
+	run("third", rewind).finish()
+	run("fourth", rewind).finish()
+	f.wantRows(counts, slices.Repeat(countsOf(in.end), 2))
+	rewind.Nth = 2
+	run("fifth", rewind).finish()
+	f.wantRows(counts, slices.Repeat(countsOf(in.end), 3))
+}
+
 // The Kubernetes operator upgrades a job through savepoints, and keeps its arguments.
 func TestSecondFreshIsNotIgnored(t *testing.T) {
 	f, in := newFixture(t), newFeed(1000).release(250)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -21,6 +22,8 @@ type splitSource interface {
 	EnumeratorFormat() codec.Format
 	SplitFormat() codec.Format
 	NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error)
+	// Input is graph.Node.Input.
+	Input() ability.Input
 	// decimalFields is graph.Decimals.Fields.
 	decimalFields() []string
 	checkStored(op *snapshot.Operator) error
@@ -42,6 +45,8 @@ type enumeration[S connector.Split, E any] struct {
 
 func (b *enumeration[S, E]) EnumeratorFormat() codec.Format { return b.src.EnumeratorCodec().Format() }
 func (b *enumeration[S, E]) SplitFormat() codec.Format      { return b.src.SplitCodec().Format() }
+
+func (b *enumeration[S, E]) Input() ability.Input { return ability.InputOf(b.src.EnumeratorCodec()) }
 
 func (b *enumeration[S, E]) decimalFields() []string {
 	if c, ok := b.src.SplitCodec().(interface{ DecimalFields() []string }); ok {

@@ -45,6 +45,7 @@ func add(c *declare.Call, out *erased.Type, migration string, stored []state.Opt
 		// Reads renew the time, because a record that does not change the state only reads it.
 		ttl = append(ttl, state.TTL(d.(time.Duration), state.OnReadAndWrite))
 	}
+	c.Total = ttl == nil
 	c.Keyed(out, func() operator.Stateful { return &runningOp{newFold: newFold, stored: stored, ttl: ttl} })
 	c.Factory.SetEvolution(operator.Evolution{Migration: migration})
 	c.Factory.CloseSides("the operator has no side outputs")

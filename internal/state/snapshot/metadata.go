@@ -157,6 +157,8 @@ type Operator struct {
 	Enumerator        []byte        `json:"enumerator,omitempty"`
 	// StartPosition describes where the code of a source told it to begin, or is empty.
 	StartPosition string `json:"start_position,omitempty"`
+	// Input is the result of ability.Input.DescribeInput for a source. It is empty in snapshots up to 0e1bc81a.
+	Input string `json:"input,omitempty"`
 	// DecimalForm is the jobcontext.Decimals.Form of a source of upserts. It is empty in snapshots up to d5441e0d.
 	DecimalForm string `json:"decimal_form,omitempty"`
 	// Acknowledgments is empty unless the operator is a source that cannot read acknowledged input again.

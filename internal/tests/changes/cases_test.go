@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	rebuild = "restore with the old declaration, or rebuild the state from the input with --fresh --start-at TIME --publish-from TIME"
+	rebuild = "restore with the old declaration, or rebuild the state from the input with --fresh --publish-from TIME"
 	never   = "there is no event time from which all results are complete"
 )
 

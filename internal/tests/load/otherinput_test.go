@@ -43,7 +43,7 @@ func TestEditedFileOfPricesIsReportedAndReadWithTheRemedy(t *testing.T) {
 	}
 }
 
-func TestBackfillWithAnotherPathIsReportedAndReadWithTheRemedy(t *testing.T) {
+func TestBackfillWithAnotherPathIsRefusedAndReadWithTheRemedy(t *testing.T) {
 	s := newSeries(t, "the paths have changed")
 	dir := t.TempDir()
 	expect.NoError(t, os.WriteFile(filepath.Join(dir, "march"), bytes.Repeat([]byte("3\n"), 5_000), 0o600))
@@ -59,14 +59,12 @@ func TestBackfillWithAnotherPathIsReportedAndReadWithTheRemedy(t *testing.T) {
 	jobtest.Await(t, "the backfill has begun", func() bool { return s.out.Len() > 0 })
 	expect.Error(t, march.Stop(t.Context()), "interrupted")
 	expect.NoError(t, limit.Set(1e6))
-	expect.NoError(t, backfill("april").Wait())
+	expect.Error(t, backfill("april").Wait(), "the paths have changed", "--fresh")
+	expect.NoError(t, backfill("march").Wait())
 	all := slices.Repeat([]int{3}, 5_000)
 	s.want(all)
 	expect.NoError(t, backfill("april", runner.WithFresh()).Wait())
 	s.want(append(all, 4))
-	if got := s.log.Load(); got != 1 {
-		t.Errorf("got %d warnings, want one from the second run", got)
-	}
 }
 
 func TestSecondsAsMillisecondsAreReportedBySourcesAndAssigners(t *testing.T) {

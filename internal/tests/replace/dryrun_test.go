@@ -86,7 +86,7 @@ func TestDryRunWritesOnlyToItsDirectory(t *testing.T) {
 
 			f.in.Push(80, 90)
 			f.in.End()
-			h = start(t, f.build, "test://bucket", &f.log, append(production, dryRun(dir), runner.WithStorage(&vanishing{Blobs: file.New(f.dir)}))...)
+			h = start(t, f.build, "test://bucket", &f.log, append(production, dryRun(dir), allowCalls, runner.WithStorage(&vanishing{Blobs: file.New(f.dir)}))...)
 			expect.NoError(t, h.Wait())
 			if n := h.Status().RecordsIn; n != 2 {
 				t.Errorf("the dry run has read %d records, want the 2 after the snapshot", n)
@@ -101,6 +101,29 @@ func TestDryRunWritesOnlyToItsDirectory(t *testing.T) {
 			wantResults(t, f.out.Values())
 			f.log.want(t, "its own functions still make their calls")
 		})
+	}
+}
+
+var allowCalls = runner.WithOption("execution.dry-run.allow-async-calls", "true")
+
+func TestDryRunDeliversNothing(t *testing.T) {
+	var calls atomic.Int64
+	deliver := func(_ context.Context, minute int) (int, error) {
+		calls.Add(1)
+		return minute, nil
+	}
+	build := func(j *stream.Job) {
+		in := stream.FromSlice(j, "in", []int{1})
+		stream.Print(stream.KeyedAsyncMap(oneKey(stream.AsyncMap(in, "look-up", deliver)), "deliver", deliver), "out")
+	}
+	err := runner.Run(t.Context(), "job", build, dryRun(t.TempDir()))
+	expect.Error(t, err, `operator "look-up"`, `operator "deliver"`, "--allow-async-calls")
+	if n := calls.Load(); n != 0 {
+		t.Errorf("the refused dry run has made %d calls", n)
+	}
+	expect.NoError(t, runner.Run(t.Context(), "job", build, dryRun(t.TempDir()), allowCalls))
+	if n := calls.Load(); n != 2 {
+		t.Errorf("the dry run has made %d calls, want 2", n)
 	}
 }
 

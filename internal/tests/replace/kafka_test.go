@@ -290,10 +290,6 @@ func TestWhichSourcesStartAtTheTime(t *testing.T) {
 		return stream.From(j, "in", source, watermark.NoEventTime[int]())
 	})
 	read(12, func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", hybrid.New(source), timed) }).want(t, "begins at its own start position")
-
-	_, err := c.admin.DeleteRecords(t.Context(), kadm.Offsets{c.In: {0: {At: 4}}})
-	expect.NoError(t, err)
-	read(5, plain).want(t, "within the topic's retention", c.In+"[0]")
 }
 
 func TestIgnoredStartPositionIsLogged(t *testing.T) {

@@ -68,6 +68,19 @@ func TestEveryReplicaHasTheFlags(t *testing.T) {
 	}
 }
 
+// A job whose directory is lost continues its output in a new directory.
+func TestEveryReplicaHasTheTimes(t *testing.T) {
+	expect.SkipWithoutLocks(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, hourly(), 10, 70, 130)
+		leader, standby := f.replica(startAt(0), publishFrom(60)), f.replica(startAt(0), publishFrom(60))
+		f.handOver(leader)
+		f.push(190)
+		expect.NoError(t, standby.Stop(t.Context()))
+		wantResults(t, f.out.Values(), "01:00=1", "02:00=1")
+	})
+}
+
 func TestReplicaDoesNotRepeatAFinishedJob(t *testing.T) {
 	expect.SkipWithoutLocks(t)
 	synctest.Test(t, func(t *testing.T) {

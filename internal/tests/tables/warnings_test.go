@@ -115,12 +115,10 @@ func TestWarningsAboutRemovedRecords(t *testing.T) {
 		for offset, at := range times {
 			rows.wantWarning(keys, kafka.Timestamp(at), "may keep deleted rows", offset == 1 && policy == "compact")
 		}
-		if policy == "delete" {
-			rows.wantWarning(keys, kafka.Earliest(), "may lack rows", false)
-			_, err := rows.admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "rows", At: 1}}.Offsets())
-			expect.NoError(t, err)
-			rows.wantWarning(keys, kafka.Earliest(), "may lack rows", true)
-		}
+		rows.wantWarning(keys, kafka.Earliest(), "may lack rows", false)
+		_, err := rows.admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "rows", At: 1}}.Offsets())
+		expect.NoError(t, err)
+		rows.wantWarning(keys, kafka.Earliest(), "may lack rows", policy == "delete")
 	}
 }
 

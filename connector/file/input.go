@@ -1,0 +1,41 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+)
+
+// inputCodec is the codec of the enumerator. It implements ability.Input.
+type inputCodec struct {
+	enumerationCodec
+	config *sourceConfig
+}
+
+func (c inputCodec) DescribeInput() string {
+	return "the paths " + newFirstListing(c.config, nil).paths
+}
+
+// InputChange lists the files. If none is left, there is no input that the job would ignore.
+func (c inputCodec) InputChange(ctx context.Context, stored []byte) (string, error) {
+	e, err := c.Decode(stored)
+	if err != nil || c.config.err != nil {
+		return "", errors.Join(err, c.config.err)
+	}
+	seen := newSeenFiles(c.config.remember)
+	seen.restore(&e)
+	first := seen.first
+	if change := first.otherPaths(c.config); change != "" || first.paths == "" {
+		return change, nil
+	}
+	files, err := c.config.listDetached(ctx)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return "", nil
+	case err != nil || len(files) == 0:
+		return "", err
+	}
+	return first.otherFiles(c.config, files), nil
+}
+
+func (inputCodec) StartsAtTime() bool { return false }
