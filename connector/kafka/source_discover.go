@@ -61,6 +61,14 @@ func (d discoverer) discoverAtStart(ctx context.Context, known map[partition]Ide
 	if err == nil && d.first == nil { // The offsets of an earlier attempt are final.
 		err = d.finishSearches(ctx, found)
 	}
+	if err != nil || started {
+		return found, err
+	}
+	// This follows the searches, because a record that they pass over shows that nothing later is deleted.
+	err = d.config.Await(ctx, "checking the start position in Kafka", func(ctx context.Context) (err error) {
+		found.gaps, err = d.gaps(ctx, found)
+		return err
+	})
 	return found, err
 }
 
@@ -92,9 +100,6 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 	found.found, err = d.splits(ctx, found, parts, started)
 	if err == nil && !started && d.first != nil {
 		err = d.reuseFirst(ctx, found)
-	}
-	if err == nil && !started {
-		found.gaps, err = d.gaps(ctx, found)
 	}
 	if err == nil && !started && d.config.table {
 		found.truncated, err = d.truncated(ctx, found.found)
