@@ -25,8 +25,6 @@ type timeSearch struct {
 	millis int64
 	// next is the first offset that may be the result. end is the result if no record is late enough.
 	next, end int64
-	// passedRecord is true if the search has read a record from before the time.
-	passedRecord bool
 }
 
 // timeSearches holds the searches that a position has begun.
@@ -56,12 +54,6 @@ func (d discoverer) finishSearches(ctx context.Context, found *discovery) error 
 		}
 		if search := found.startSearches[s.partition()]; search != nil {
 			s.Next = search.next
-		}
-	}
-	// A partition that still has a record before the start time has lost nothing after that time.
-	for p, search := range found.startSearches {
-		if search.passedRecord {
-			found.truncated = slices.DeleteFunc(found.truncated, func(name string) bool { return name == p.String() })
 		}
 	}
 	return nil
@@ -124,8 +116,6 @@ func (s *timeSearch) scan(ctx context.Context, reader *partitionReader, from int
 		case fetch.EventTime(r) >= s.millis:
 			result = r.Offset
 			return false
-		default:
-			s.passedRecord = true
 		}
 		s.next = r.Offset + 1
 		return true
