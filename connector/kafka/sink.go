@@ -95,10 +95,8 @@ func (c *sinkConfig) check() error {
 const defaultTransactionTimeout = 15 * time.Minute
 
 // Sink returns a sink that encodes elements with a codec and writes them to a topic, without keys.
-// The topic must exist. The event time becomes the Kafka timestamp, on which the topic's retention
-// is based, and the sink warns if a record is older than that retention. Delivery is at-least-once
-// by default: all records written before a checkpoint are acknowledged when the checkpoint
-// completes.
+// The topic must exist. Delivery is at-least-once by default: all records written before a
+// checkpoint are acknowledged when the checkpoint completes.
 //
 // A value that is encoded as zero bytes is written as an empty value. Only a nil byte slice that is
 // encoded as zero bytes, as by codec.Bytes, is written as a tombstone; see TombstoneIf for other

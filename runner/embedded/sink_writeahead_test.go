@@ -148,7 +148,7 @@ func TestCommittablesOfAnotherKindOfSinkAreRefused(t *testing.T) {
 	t.Parallel()
 	u := newUnpublished(t)
 	changed := func(j *stream.Job) { stream.To(u.input(j), "out", collect.NewExactlyOnce[string]()) }
-	expect.Error(t, launch(t, u.dir, embedded.Options{}, changed).result(), "format weir.writeahead version 1", "weir.collect.committable", "previous sink")
+	expect.Error(t, launch(t, u.dir, embedded.Options{}, changed).result(), "format weir.writeahead version 2", "weir.collect.committable", "previous sink")
 	u.finish(t, u.dir, embedded.Options{}, "a", "b")
 }
 
