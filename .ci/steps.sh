@@ -289,6 +289,7 @@ step_sinks() {
   prepare_sinks build_short_kill_matrix
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
+  real_tests ./internal/tests/destinations ^TestRealPostgres "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
   # The campaigns mostly wait, so three run at once.
   concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
   concurrently 'sink_matrix RandomMoments|Stops files'{,-s3}
@@ -448,6 +449,7 @@ step_jetstream() {
   WEIR_NATS=$(scripts/nats/nats.sh install)
   real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -parallel=8"
   real_tests ./examples/jetstream ^TestReal
+  real_tests ./internal/tests/destinations ^TestRealJetStream "GOFLAGS=$GOFLAGS -parallel=4"
 }
 
 # Runs the JetStream tests with the race detector, on a slow link and on NATS 2.12. It then runs the whole kill matrix
@@ -671,6 +673,7 @@ kafka_tests() { # [CONNECTOR_TESTS]
   real_tests ./connector/kafka "^Test${1:-.*}\$/^real\$"
   real_tests ./cmd/weir/internal/command '^Test.*$/^real$' "GOFLAGS=$GOFLAGS -skip=^TestRealSlots" # That test needs PostgreSQL.
   real_tests ./internal/tests/replace '^Test(Rebuilt|DryRunBeside)/^real$'
+  real_tests ./internal/tests/destinations '^TestKafka/^real$/^(missing_directory|fresh|other_writers)$'
   real_tests ./examples/kafkaexactlyonce ^TestReal
   go run ./examples/quickstart --records 200000 --bootstrap-servers "$WEIR_KAFKA"
 }

@@ -14,7 +14,8 @@ import (
 // Immediately for lower latency. A dry run takes no checkpoints, so it implies Immediately.
 //
 // Only an exactly-once sink is certain to equal the table after a failure. To never deletes a row that
-// the job has not seen, so begin with an empty destination. After --rewind, the sink receives all rows again.
+// the job's state lacks, so empty the destination before --fresh or --rewind; the sink then receives all rows again.
+// The exactly-once sinks of Kafka and PostgreSQL refuse such a start while they hold rows that the job has committed.
 //
 // The sink has the id, and the operator ID-rows stores the rows.
 //

@@ -54,6 +54,8 @@ type fileState struct {
 	Open bool `json:"open,omitempty"`
 	// DeadLetters is true if the file belongs to the destination of the dead letters.
 	DeadLetters bool `json:"dead_letters,omitempty"`
+	// Checkpoint is the barrier that has made Length durable. It is 0 unless the commit needs a commitNote.
+	Checkpoint int64 `json:"checkpoint,omitempty"`
 	// Mark is set if the folder is to get a marker.
 	Mark fileMark `json:"mark,omitzero"`
 }
@@ -134,6 +136,7 @@ const (
 	lengthSuffix   = ".weir-length"
 	finishedSuffix = ".weir-finished"
 	folderSuffix   = ".weir-folder"
+	commitSuffix   = ".weir-commit"
 	tempSuffix     = ".weir-temp"
 )
 

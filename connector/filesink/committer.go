@@ -34,6 +34,8 @@ type committer struct {
 	// unmarked holds the folders that await their marker. It is nil until the stored notes have been read.
 	unmarked map[string]folderNote
 	progress barrierProgress
+	// commitNotes is nil until the stored notes have been read.
+	commitNotes []commitNote
 	// mu guards inherited, the calls of ctx.Count and collected results while several files are being committed.
 	mu sync.Mutex
 }
@@ -58,6 +60,9 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 		jobcontext.From(ctx).DeclareSharedCommit()
 	}
 	c.tiny.observe(ctx, files, time.Now())
+	if err := c.noteCommit(ctx, files); err != nil {
+		return err
+	}
 	if slices.ContainsFunc(committables, Committable.concernsMarkers) {
 		return c.commitAndMark(ctx, committables)
 	}

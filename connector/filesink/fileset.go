@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const (
@@ -246,6 +247,12 @@ func (s *fileSet) PreCommit(checkpoint int64) ([]Committable, error) {
 			state.Open = true
 			committables = append(committables, Committable{file: state})
 			f.state.Previous = f.state.Length
+		}
+	}
+	// No other job has to find the output of a backfill.
+	if jobcontext.From(s.ctx.Context()).Input == jobcontext.UnboundedInput {
+		for i := range committables {
+			committables[i].file.Checkpoint = checkpoint
 		}
 	}
 	if len(committables) > 0 {

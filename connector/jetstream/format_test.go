@@ -39,12 +39,18 @@ func formatOf[T any](sample T, encode func([]byte, T) ([]byte, error), decode fu
 }
 
 var formats = map[string]format{
-	"split-1.json":       formatOf(Split{sampleCursor}, splitCodec{}.Append, splitCodec{}.Decode),
-	"enumeration-1.json": formatOf(sampleEnumeration, enumerationCodec{}.Append, enumerationCodec{}.Decode),
-	"intent-1.json":      formatOf(sampleIntent, func(_ []byte, i intent) ([]byte, error) { return json.Marshal(i) }, decodeIntent),
-	"record-1.bin":       formatOf(sampleMessage, func(dst []byte, m Message) ([]byte, error) { return appendLogRecord(dst, &m), nil }, decodeLogRecord),
-	"marker-1.json": formatOf(&samplePlace, func(_ []byte, p *place) ([]byte, error) { return []byte(encodeMarker(p)), nil },
-		func(data []byte) (*place, error) { return decodeMarker(string(data)) }),
+	"split-1.json":         formatOf(Split{sampleCursor}, splitCodec{}.Append, splitCodec{}.Decode),
+	"enumeration-1.json":   formatOf(sampleEnumeration, enumerationCodec{}.Append, enumerationCodec{}.Decode),
+	"intent-1.json":        formatOf(sampleIntent, func(_ []byte, i intent) ([]byte, error) { return json.Marshal(i) }, decodeIntent),
+	"record-1.bin":         formatOf(sampleMessage, func(dst []byte, m Message) ([]byte, error) { return appendLogRecord(dst, &m), nil }, decodeLogRecord),
+	"marker-1.json":        markerFormat(nil),
+	"marker-1-author.json": markerFormat(&author{Sink: "5d41402abc4b2a76", Lineage: "7291f27a9a8b9bb4"}),
+}
+
+func markerFormat(a *author) format {
+	sample := markerValue{Version: markerVersion, Place: &samplePlace, Author: a}
+	return formatOf(sample, func(_ []byte, v markerValue) ([]byte, error) { return []byte(encodeMarker(v)), nil },
+		func(data []byte) (markerValue, error) { return decodeMarker(string(data)) })
 }
 
 func TestGoldenFiles(t *testing.T) {

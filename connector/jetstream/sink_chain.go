@@ -89,14 +89,15 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 
 // readMarker returns the header of a message on a subject for markers, and its place, which is nil for an anchor.
 func (p *publisher) readMarker(m *storedMessage) (header nats.Header, at *place, err error) {
+	var v markerValue
 	if header, err = nats.DecodeHeadersMsg(m.Header); err == nil && !replacesMarker(m.Subject, header) {
-		at, err = decodeMarker(header.Get(markerHeader))
+		v, err = decodeMarker(header.Get(markerHeader))
 	}
 	if err != nil {
 		err = fatalf("the message %d of the stream %s has the subject of the sink's markers, but is no readable marker: %w",
 			m.Sequence, p.config.stream, newer.OrAdvise(err, "delete it if it is a foreign message"))
 	}
-	return header, at, err
+	return header, v.Place, err
 }
 
 func (p *publisher) lastMarker(ctx context.Context, subjects []string) (last *storedMessage, err error) {
@@ -114,7 +115,7 @@ func (p *publisher) lastMarker(ctx context.Context, subjects []string) (last *st
 
 func (p *publisher) storeAnchor(ctx context.Context, subject string) (*storedMessage, error) {
 	err := p.conn.request(ctx, func(ctx context.Context, js natsjs.JetStream) error {
-		_, err := js.PublishMsg(ctx, markerMessage(p.config.stream, subject, 0, nil))
+		_, err := js.PublishMsg(ctx, markerMessage(p.config.stream, subject, 0, markerValue{}))
 		return explainRefusal(err)
 	})
 	if err != nil {

@@ -37,28 +37,30 @@ type markerValue struct {
 	Version int `json:"version"`
 	// Place is nil in an anchor, which only gives the next batch a sequence to expect.
 	Place *place `json:"place,omitempty"`
+	// Author is nil in an anchor, and in the markers of a bounded job.
+	Author *author `json:"author,omitempty"`
 }
 
-func encodeMarker(p *place) string {
-	data, _ := json.Marshal(markerValue{markerVersion, p}) // Numbers always have an encoding.
+func encodeMarker(v markerValue) string {
+	v.Version = markerVersion
+	data, _ := json.Marshal(v) // Numbers and strings always have an encoding.
 	return string(data)
 }
 
-func decodeMarker(text string) (*place, error) {
-	var v markerValue
+func decodeMarker(text string) (v markerValue, _ error) {
 	switch err := newer.Unmarshal([]byte(text), markerVersion, &v); {
 	case err != nil:
-		return nil, err
+		return markerValue{}, err
 	case v.Place != nil && !v.Place.valid():
-		return nil, errors.New("it has a negative number")
+		return markerValue{}, errors.New("it has a negative number")
 	}
-	return v.Place, nil
+	return v, nil
 }
 
 // markerMessage returns a marker that the stream stores only if its subject was last used at the sequence expected.
-func markerMessage(stream, subject string, expected int64, p *place) *nats.Msg {
+func markerMessage(stream, subject string, expected int64, v markerValue) *nats.Msg {
 	return &nats.Msg{Subject: subject, Header: nats.Header{
-		markerHeader:                     {encodeMarker(p)},
+		markerHeader:                     {encodeMarker(v)},
 		natsjs.ExpectedStreamHeader:      {stream},
 		natsjs.ExpectedLastSubjSeqHeader: {strconv.FormatInt(expected, 10)},
 	}}

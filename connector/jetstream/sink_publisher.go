@@ -97,7 +97,7 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 
 // send publishes the records that the chain's place does not cover.
 func (p *publisher) send(ctx context.Context, c *chain, b *writeahead.Batch[logRecord]) error {
-	s, err := newSender(p, c)
+	s, err := newSender(p, c, p.authorOf(ctx, c.key))
 	if err != nil {
 		return err
 	}

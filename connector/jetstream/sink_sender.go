@@ -37,6 +37,7 @@ const (
 type sender struct {
 	conn    *connection
 	chain   *chain
+	author  *author
 	nc      *nats.Conn
 	inbox   string
 	replies *nats.Subscription
@@ -52,12 +53,12 @@ type sender struct {
 	reconnects uint64
 }
 
-func newSender(p *publisher, c *chain) (*sender, error) {
+func newSender(p *publisher, c *chain, a *author) (*sender, error) {
 	js, err := p.conn.client()
 	if err != nil {
 		return nil, err
 	}
-	s := &sender{conn: p.conn, chain: c, nc: js.Conn(), maxRecords: p.batchSize - markersPerBatch, maxBytes: maxBatchBytes, id: []string{newBatchID()}, sequence: []string{""}}
+	s := &sender{conn: p.conn, chain: c, author: a, nc: js.Conn(), maxRecords: p.batchSize - markersPerBatch, maxBytes: maxBatchBytes, id: []string{newBatchID()}, sequence: []string{""}}
 	// A stream that discards new messages never has room for a batch above its limits.
 	if limit := p.target.Config.MaxMsgs; limit > 0 {
 		s.maxRecords = int(min(int64(s.maxRecords), limit/2, limit-minStreamMessages+1))
@@ -79,7 +80,7 @@ func (s *sender) fits(size int) bool {
 func (s *sender) add(m *Message, size int, before place) error {
 	if s.records == 0 {
 		// Only the answer to the first message says why the server cannot begin a batch.
-		if err := s.sendMarker(markerMessage(s.conn.stream, s.chain.openingSubject(), s.chain.opening, &before), 1, firstReply); err != nil {
+		if err := s.sendMarker(markerMessage(s.conn.stream, s.chain.openingSubject(), s.chain.opening, markerValue{Place: &before, Author: s.author}), 1, firstReply); err != nil {
 			return err
 		}
 	}
@@ -108,7 +109,7 @@ func (s *sender) commit(ctx context.Context, at place) error {
 	if s.records > 0 {
 		messages = s.records + markersPerBatch
 	}
-	m := markerMessage(s.conn.stream, c.subject, c.sequence, &at)
+	m := markerMessage(s.conn.stream, c.subject, c.sequence, markerValue{Place: &at, Author: s.author})
 	m.Header.Set(batchCommitHeader, "1")
 	c.sure = false
 	if err := s.sendMarker(m, messages, commitReply); err != nil {

@@ -64,7 +64,8 @@ func (p *participant) finishCopy(ctx context.Context) (*txnCopy, error) {
 		return nil, connector.Fatal(fmt.Errorf("kafka sink: the copy of a transaction has %d segments, which its marker cannot count; shorten the checkpoint interval", segments))
 	}
 	// The marker has no offsets, or each repair would scan every partition once for each subtask; see checkLastBatch.
-	value, err := encodeMarker(markerValue{Marker: writeahead.Marker(segmentlog.Position(w.checkpoint, segments)), Job: p.ctx.Job()})
+	marker := writeahead.Marker(segmentlog.Position(w.checkpoint, segments))
+	value, err := encodeMarker(p.config.newMarker(p.ctx.Context(), p.ctx.Job(), marker))
 	if err != nil {
 		return nil, err
 	}

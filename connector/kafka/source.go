@@ -162,7 +162,7 @@ func ReadUncommitted() SourceOption {
 
 // Group makes the source commit the offsets of each completed checkpoint to a consumer group, for
 // monitoring only. The source begins at these offsets only at a first start from the position
-// Committed; at another first start without --fresh, it warns if they exist. A failed commit is logged as a warning.
+// Committed. A failed commit is logged as a warning.
 func Group(id string) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.group = id })
 }

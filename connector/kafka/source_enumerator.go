@@ -92,7 +92,6 @@ func (e *enumerator) Start() error {
 	}
 	e.retry = e.config.NewRetrier(e.ctx.Context(), "discovering Kafka partitions")
 	e.discoverer.first, _ = e.config.resolvedStart(e.ctx.Context()).Kept().(firstSplits)
-	e.warnOfRereading()
 	e.ctx.CallAsync(e.discover, e.discovered, 0, period)
 	return nil
 }

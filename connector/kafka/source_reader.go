@@ -127,11 +127,8 @@ func (r *reader) Snapshot(checkpoint int64) ([]Split, error) {
 	}
 	r.trackOffsets(splits)
 	offsets := kadm.Offsets{}
-	metadata := commitMetadata(r.ctx.Context(), r.ctx.Config())
 	for _, s := range r.read {
-		offsets.Add(kadm.Offset{
-			Topic: s.Topic, Partition: s.Partition, At: s.Next, LeaderEpoch: s.LeaderEpoch, Metadata: metadata,
-		})
+		offsets.Add(kadm.Offset{Topic: s.Topic, Partition: s.Partition, At: s.Next, LeaderEpoch: s.LeaderEpoch})
 	}
 	r.pending[checkpoint] = offsets
 	return splits, nil

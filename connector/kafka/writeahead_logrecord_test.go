@@ -61,6 +61,7 @@ func FuzzLogRecord(f *testing.F) {
 func TestStoredMarker(t *testing.T) {
 	for name, want := range map[string]markerValue{
 		"marker-v1.json":         {Version: 1, Marker: 7_000_002, Job: "orders"},
+		"marker-v1-topic.json":   {Version: 1, Marker: 7_000_002, Job: "orders", Topic: "large-orders", Bounded: true},
 		"marker-v1-offsets.json": {Version: 1, Marker: 7_000_002, Job: "orders", Previous: 6_000_001, Offsets: lastOffsets{"large-orders": {0: 41, 2: 17}}},
 	} {
 		data := storedFile(t, name)

@@ -1,12 +1,14 @@
 package kafka
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/newer"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const markerVersion = 1
@@ -19,12 +21,30 @@ type markerKey = fmt.Stringer
 type markerValue struct {
 	Version int               `json:"version"`
 	Marker  writeahead.Marker `json:"marker"`
-	// Job helps operators to find the owner of a marker. The sink does not read it.
+	// Job, Topic and Bounded let a start find the markers of its job, whatever their lineage.
 	Job string `json:"job"`
+	// Topic is the sink's topic. It is empty if the sink has none, and in the markers of releases up to 0e1bc81a.
+	Topic string `json:"topic,omitempty"`
+	// Bounded is true if all sources of the job are bounded.
+	Bounded bool `json:"bounded,omitempty"`
 	// Previous is the marker that the batch has replaced, and Offsets locates the batch's records. Both
 	// are optional, and only publishSession.checkLastBatch uses them.
 	Previous writeahead.Marker `json:"previous,omitempty"`
 	Offsets  lastOffsets       `json:"offsets,omitempty"`
+}
+
+// newMarker returns the marker m of the sink. ctx must come from the job.
+func (c *sinkConfig) newMarker(ctx context.Context, job string, m writeahead.Marker) markerValue {
+	return markerValue{Marker: m, Job: job, Topic: c.topic, Bounded: jobcontext.From(ctx).Input == jobcontext.BoundedInput}
+}
+
+// mayConcern reports whether the marker may be of a sink with the topic, which is empty for a sink without one.
+func (v markerValue) mayConcern(topic string) bool {
+	if v.Topic != "" || topic == "" {
+		return v.Topic == topic
+	}
+	_, wrote := v.Offsets[topic]
+	return wrote || len(v.Offsets) == 0
 }
 
 func encodeMarker(v markerValue) ([]byte, error) {

@@ -236,14 +236,17 @@ func (s *publishSession) addTopic(topic string) error {
 // produceMarker is the last step before the commit, because an open transaction delays the
 // compaction of the shared marker topic.
 func (s *publishSession) produceMarker(m writeahead.Marker) error {
-	value, err := encodeMarker(markerValue{Marker: m, Job: s.job, Previous: s.marker, Offsets: s.offsets})
+	short := s.config.newMarker(s.ctx.Context(), s.job, m)
+	full := short
+	full.Previous, full.Offsets = s.marker, s.offsets
+	value, err := encodeMarker(full)
 	if limit := int(s.targets.options.batchBytes(s.markers.name)); len(value) > limit-requestOverhead {
 		if !s.warnedOfSize {
 			s.warnedOfSize = true
 			s.ctx.Logger().Warn("a batch has too many partitions for their offsets to fit into its marker, so the sink cannot detect a partial commit; write to fewer partitions, or raise kgo.ProducerBatchMaxBytes in kafka.Client and the marker topic's max.message.bytes",
 				"bytes", len(value), "limit", limit)
 		}
-		value, err = encodeMarker(markerValue{Marker: m, Job: s.job})
+		value, err = encodeMarker(short)
 	}
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ func TestWriteAheadKeepsEveryField(t *testing.T) {
 		markers := c.fetch(j.markers)
 		offsets, err := json.Marshal(lastOffsets{j.topic: {0: 1}, other: {2: 0}})
 		j.mustWrite(err)
-		if len(markers) != 1 || string(markers[0].Key) != j.key.Lineage+".out" || string(markers[0].Value) != `{"version":1,"marker":1000001,"job":"orders","offsets":`+string(offsets)+"}" {
+		if len(markers) != 1 || string(markers[0].Key) != j.key.Lineage+".out" || string(markers[0].Value) != `{"version":1,"marker":1000001,"job":"orders","topic":"`+j.topic+`","offsets":`+string(offsets)+"}" {
 			t.Errorf("the marker topic holds %q", c.records(j.markers))
 		}
 		if policy := c.setting(j.markers, "cleanup.policy"); policy != "compact" {

@@ -21,6 +21,8 @@ type publisher struct {
 	destinations []*destination
 	// orderMatters is true for a TableSink whose rows can conflict with each other.
 	orderMatters bool
+	// hasTargets is true once the target rows are stored.
+	hasTargets bool
 }
 
 func (c *config) openPublisher(ctx context.Context, o connector.CommitterContext) (writeahead.Publisher[[]byte], error) {
@@ -69,6 +71,12 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[[]byte]) er
 		return unreadableLog(errors.New("the list of tables is empty"))
 	}
 	return p.session.try(ctx, func() error {
+		if !p.hasTargets {
+			if err := recordTargets(ctx, p.session, p.destinations); err != nil {
+				return err
+			}
+			p.hasTargets = true
+		}
 		t, err := begin(ctx, p.session, p.destinations[first], tables[first].layout)
 		if err != nil {
 			return err

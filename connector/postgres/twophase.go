@@ -109,6 +109,15 @@ func (c *config) openParticipant(ctx connector.SinkContext) (*participant, error
 		return nil, client.Fatalf("max_prepared_transactions is %d on the server %s, and the sink needs two transactions for each of its %d subtasks; "+
 			"set it to at least %d and restart the server, lower the parallelism, or use postgres.Sink", have, w.session.address, ctx.Parallelism(), need)
 	}
+	if ctx.Subtask() == 0 {
+		err = w.session.retry(ctx.Context(), "writing to PostgreSQL", func() error {
+			return recordTargets(ctx.Context(), w.session, []*destination{w.destination})
+		})
+		if err != nil {
+			w.session.close()
+			return nil, err
+		}
+	}
 	p := &participant{tableWriter: w}
 	w.encoder.describe = func(ctx context.Context, name catalog.TableName) (*catalog.Table, error) {
 		if p.open != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/contract/prior"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -21,6 +22,8 @@ type destination interface {
 	publish(ctx context.Context, r *batchReader) error
 	// divisible reports whether MaxBatchBytes applies. The destination must be open.
 	divisible() bool
+	// finder returns the publisher if it can list the output of a job. The destination must be open.
+	finder() (prior.Finder, bool)
 	close() error
 }
 
@@ -92,7 +95,6 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 	}
 	for _, log := range groupByCheckpoint(committables) {
 		cur := c.cursor(log.first.Lineage)
-		cur.expected = max(cur.expected, markerAt(log.first.Checkpoint, len(log.segments)))
 		cur.mixedFormats = cur.mixedFormats || slices.ContainsFunc(log.segments, func(s logSegment) bool { return s.format != log.first.Format })
 		err := c.publishCheckpoint(ctx, cur, &log)
 		if errors.Is(err, segmentlog.ErrLost) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -134,26 +133,6 @@ func TestMarkerThatIsAhead(t *testing.T) {
 	wantFatal(t, a.commit(a.barrier(1)), "ahead of the job", "checkpoint 2")
 	j.checkpoint = 0
 	wantFatal(t, j.start().sweep(), "ahead of the job")
-}
-
-// The directory may come from a backup that has an unfinished checkpoint, or is at another path.
-func TestUnrecordedOutputCausesAWarning(t *testing.T) {
-	for _, lineage := range []string{"lin", "moved"} {
-		for marker, want := range map[Marker]bool{markerAt(2, 1): false, markerAt(3, 1): true} {
-			j := newJob(t)
-			a := j.start()
-			j.check(a.commit(a.barrier(1)))
-			held := a.barrier(2)
-			j.db.markers[testKey], j.checkpoint = marker, 3
-			var log strings.Builder
-			next := j.start()
-			next.ctx.LineageID, next.ctx.Log = lineage, slog.New(slog.NewTextHandler(&log, nil))
-			j.check(errors.Join(next.commit(held), next.sweep()))
-			if strings.Contains(log.String(), "published twice") != want {
-				t.Errorf("lineage %s, marker %d: the log is %q", lineage, marker, log.String())
-			}
-		}
-	}
 }
 
 // The engine must not call a rewind exact if the destination may have received some records.

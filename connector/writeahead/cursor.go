@@ -20,8 +20,6 @@ type cursor struct {
 	loaded bool
 	// current is true if the destination still holds marker, as far as this attempt can know.
 	current bool
-	// expected is the highest marker that the published records and the committables account for.
-	expected Marker
 	// tried is the highest marker that this attempt has passed to the publisher.
 	tried Marker
 	// read is the furthest position that the publisher has read. Reading a segment again is not progress.
@@ -55,9 +53,7 @@ func (c *committer) refresh(ctx context.Context, cur *cursor, progress func()) e
 		if err != nil {
 			return fmt.Errorf("read the progress of the write-ahead log: %w", err)
 		}
-		recorded := records[cur.key.Lineage]
-		cur.marker = max(cur.marker, recorded)
-		cur.expected = max(cur.expected, recorded)
+		cur.marker = max(cur.marker, records[cur.key.Lineage])
 		cur.loaded = true
 	}
 	if err := c.loadRetained(ctx); err != nil {
@@ -107,7 +103,7 @@ func (c *committer) checkMarker(cur *cursor, stored Marker) error {
 	if cur.key.Lineage == c.ctx.Lineage() && stored.Checkpoint() >= c.firstCheckpoint && stored > cur.tried {
 		return fmt.Errorf("the marker %s is ahead of the job: it is at checkpoint %d, which this attempt has not published. "+
 			"Either a copy of the job is running, or the checkpoint directory was restored from a backup or has lost checkpoints. Stop the copy, or put back the newest checkpoints. "+
-			"To continue and publish the output since the restored snapshot twice, move the checkpoint directory to another path, which gives the job a new marker",
+			"To continue and publish the output since the restored snapshot twice, start with -s, that snapshot and --rewind",
 			cur.key, stored.Checkpoint())
 	}
 	return nil

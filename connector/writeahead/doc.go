@@ -31,8 +31,8 @@
 //
 // The job also ends if the marker is not where the job has left it. A marker that has gone
 // backwards means that the destination has lost published records, as after an asynchronous
-// failover; [Retain] lets the sink publish them again. A marker that is ahead means that the job's
-// directory is outdated, or that a copy of the job has published. The sink reads the marker at the start
+// failover; [Retain] lets the sink publish them again. A marker that is ahead means that a copy of the
+// job has published, or that the job's directory is outdated, which refuses the start. The sink reads the marker at the start
 // of an attempt and after an error, and with [Retain] also about once a minute.
 //
 // docs/internals/format/write-ahead.md specifies what the sink stores.

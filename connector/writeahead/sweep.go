@@ -83,13 +83,8 @@ func (c *committer) checkDestination(ctx context.Context) error {
 	}
 	recorded[c.ctx.Lineage()] = 0
 	for _, lineage := range slices.Sorted(maps.Keys(recorded)) {
-		cur := c.cursor(lineage)
-		if err := c.readMarker(ctx, cur); err != nil {
+		if err := c.readMarker(ctx, c.cursor(lineage)); err != nil {
 			return err
-		}
-		if cur.marker > cur.expected {
-			c.ctx.Logger().Warn("the destination holds output that the job's directory has no record of, for example because the directory comes from a backup or is a copy; "+
-				"any output after the restored snapshot is published twice", "marker", cur.key.String(), "published", cur.marker, "recorded", cur.expected)
 		}
 	}
 	if own := c.cursor(c.ctx.Lineage()); own.marker > 0 {

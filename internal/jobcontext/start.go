@@ -17,8 +17,6 @@ type SourceStart struct {
 	// CheckpointStart requests an early checkpoint, which stores a start position that the enumerator has just
 	// resolved. It does nothing in a job without periodic checkpoints.
 	CheckpointStart func()
-	// EmptyStart is true if the job has restored no snapshot, and was not started with --fresh.
-	EmptyStart bool
 }
 
 // StartTime is the time of --start-at for one source, less the disorder of its records.

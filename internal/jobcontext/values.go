@@ -31,8 +31,29 @@ type ForAll struct {
 	// Lineage identifies the attempts of the job that share one history. The engine sets it for an enumerator and for
 	// everything that a subtask runs.
 	Lineage string
+	// Input is set for a committer and for everything that a subtask runs.
+	Input Input
 	// BadRecords is set for a reader, a writer or a committer. It has no keys and no limit in any other context.
 	BadRecords *BadRecords
+}
+
+// Input is whether the input of the whole job ends. A sink stores it with its commits, because the output of a backfill
+// refuses no other start.
+type Input int
+
+const (
+	// UnknownInput applies outside a job.
+	UnknownInput Input = iota
+	BoundedInput
+	UnboundedInput
+)
+
+// InputOf returns BoundedInput or UnboundedInput.
+func InputOf(bounded bool) Input {
+	if bounded {
+		return BoundedInput
+	}
+	return UnboundedInput
 }
 
 // ForReader holds the values that the engine sets for a reader.

@@ -104,8 +104,9 @@ func (w *writer) Write(records []stage.BadRecord, times []int64) error {
 	return w.Writer.Write(lines, times)
 }
 
-func (w *writer) PreCommit(checkpoint int64) ([]committable, error) {
-	files, err := w.Writer.PreCommit(checkpoint)
+func (w *writer) PreCommit(int64) ([]committable, error) {
+	// Files without a checkpoint get no commit note. Repeated bad records are no reason to refuse a start.
+	files, err := w.Writer.PreCommit(0)
 	var cs []committable
 	for _, f := range files {
 		cs = append(cs, committable{dir: w.to.name, hasParameters: w.to.parameters != "", file: f})

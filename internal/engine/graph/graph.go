@@ -2,6 +2,7 @@ package graph
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/settings"
@@ -85,6 +86,8 @@ type Node struct {
 	Retired []string
 	// NeedsKeyOrder is true for a sink whose result depends on the order of the records of a key.
 	NeedsKeyOrder bool
+	// FeedsTableSink is true for the operator of table.To that passes the changes of a table to its sink.
+	FeedsTableSink bool
 	// Served is true if the operator exists for live reads. It ends a stream as a sink does.
 	Served bool
 	// Calls describes an Asynchronous operator.
@@ -214,3 +217,11 @@ func (n *Node) Label() string {
 	}
 	return n.ID
 }
+
+// Bounded reports whether all sources of the job are bounded.
+func (g *Graph) Bounded() bool {
+	return !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Role == Source && n.Options["bounded"] != "true" })
+}
+
+// WritesTable reports whether n is the sink of table.To.
+func (n *Node) WritesTable() bool { return len(n.Inputs) == 1 && n.Inputs[0].From.FeedsTableSink }

@@ -16,6 +16,8 @@ type Plan struct {
 	Stages []*Stage
 	// JSONForm is the form of the attempt. It is empty until the plan is matched with the snapshot to restore.
 	JSONForm snapshot.JSONForm
+	// Bounded is the result of Graph.Bounded.
+	Bounded bool
 	// Settings are those of the graph.
 	Settings settings.Settings
 }
@@ -94,7 +96,7 @@ func (g *Graph) planByStage(parallelism int, byStage map[string]int, maxParallel
 // plan chains only nodes of the same class. parallelism is called for the head of each stage. It chains
 // InPlace edges only if fuse is true.
 func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fuse bool) (*Plan, error) {
-	p := &Plan{Job: g.Job, Settings: g.Settings}
+	p := &Plan{Job: g.Job, Bounded: g.Bounded(), Settings: g.Settings}
 	home := make(map[*Node]*Stage, len(g.Nodes))
 	var v validation
 	for _, n := range g.Nodes {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/contract/prior"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -28,6 +29,7 @@ func (m *Master) openCommitters(ctx context.Context, attempt *recovery.Attempt) 
 	if now == nil {
 		now = func() int64 { return time.Now().UnixMilli() }
 	}
+	input := jobcontext.InputOf(m.cfg.Graph.Bounded())
 	for _, n := range withRemovedSinks(m.cfg.Graph, attempt.Restored) {
 		b, ok := n.Body.(stage.SinkFactory)
 		if !ok {
@@ -40,7 +42,7 @@ func (m *Master) openCommitters(ctx context.Context, attempt *recovery.Attempt) 
 		err := worker.Guard(func() error {
 			c, err := b.NewCommitter(limitedContext{host, bad})
 			if c != nil {
-				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad, &m.requests}
+				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad, &m.requests, input}
 			}
 			return err
 		})
@@ -144,10 +146,14 @@ type guardedCommitter struct {
 	format   codec.Format
 	bad      *stage.ConnectorRecords
 	requests *atomic.Int64
+	input    jobcontext.Input
 }
 
 func (g guardedCommitter) bind(ctx context.Context) context.Context {
-	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.CheckpointRequests = g.requests.Load() })
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
+		v.CheckpointRequests = g.requests.Load()
+		v.Input = g.input
+	})
 	return g.bad.Bind(health.WithOperator(ctx, g.operator))
 }
 
@@ -167,6 +173,15 @@ func (g guardedCommitter) Inspect(ctx context.Context, committables [][]byte) er
 		return nil
 	}
 	return worker.Guard(func() error { return inspector.Inspect(g.bind(ctx), committables) })
+}
+
+// FindOutput implements prior.Finder.
+func (g guardedCommitter) FindOutput(ctx context.Context, q prior.Query) (out prior.Output, err error) {
+	err = worker.Guard(func() (err error) {
+		out, err = prior.Find(g.bind(ctx), g.inner, q)
+		return err
+	})
+	return out, err
 }
 
 // Sweep implements stage.Committer.

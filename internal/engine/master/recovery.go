@@ -72,7 +72,7 @@ func (m *Master) download(ctx context.Context, _ recovery.Record, s download.Sna
 	return m.cfg.Reader.Download(ctx, s, s.Meta.Files)
 }
 
-// prepare plans the job for the chosen snapshot and creates the committers. It runs
+// prepare plans the job for the chosen snapshot, creates the committers and checks their destinations. It runs
 // before the choice is recorded, so an incompatible job leaves the restore point as it is.
 func (m *Master) prepare(ctx context.Context, chosen *recovery.Attempt) error {
 	err := worker.Guard(func() (err error) {
@@ -85,7 +85,10 @@ func (m *Master) prepare(ctx context.Context, chosen *recovery.Attempt) error {
 	if chosen.Reprocess, err = reprocess.Resolve(m.cfg.Graph, chosen.Reprocess, chosen.Restored != nil, m.cfg.Logger); err != nil {
 		return fmt.Errorf("%w: %w", recovery.ErrRefused, err)
 	}
-	return m.openCommitters(ctx, chosen)
+	if err := m.openCommitters(ctx, chosen); err != nil {
+		return err
+	}
+	return m.checkDestinations(ctx, chosen)
 }
 
 func hasExactlyOnceSink(g *graph.Graph) bool {

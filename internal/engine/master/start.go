@@ -26,7 +26,6 @@ func (m *Master) sourceStart(source *graph.Node, config Source) jobcontext.Sourc
 		Resolved:   m.cfg.ResolvedStarts.Within(source.ID),
 		OnRestart:  m.restartRule(),
 		NoProgress: !m.attempt.Restored.HasProgress(),
-		EmptyStart: m.attempt.UnrequestedEmptyState(),
 		CheckpointStart: func() {
 			// Batch mode has an interval even if the user sets none, and would publish a small first part of its output.
 			if !config.Config.Batch {

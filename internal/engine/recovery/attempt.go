@@ -58,6 +58,8 @@ type Attempt struct {
 	changedBy int64
 	// open holds, by operator, the restored committables that are not known to be committed.
 	open map[string][]snapshot.Committable
+	// lastPublished is the largest checkpoint id in the output that CheckDestinations has accepted, or 0.
+	lastPublished int64
 	// receipts are those that exist, as far as the attempt knows.
 	receipts []Ref
 }

@@ -16,7 +16,8 @@
 //
 // For each attempt, a host does the following:
 //
-//  1. It calls [Start], which calls [StartOptions.Prepare] before it records its choice.
+//  1. It calls [Start], which calls [StartOptions.Prepare] before it records its choice. Prepare calls
+//     [Attempt.CheckDestinations].
 //  2. It calls [Attempt.ResolveSinks], which commits the restored committables and
 //     then aborts the other open transactions of earlier attempts.
 //  3. It passes the [Attempt] to the coordinator of package coord, which calls [Attempt.StillNewest]

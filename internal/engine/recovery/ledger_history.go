@@ -214,6 +214,7 @@ func (h *history) largestID() int64 {
 	id := h.summarizedID
 	for _, records := range []map[int64]Record{h.restored, h.final} {
 		for _, r := range records {
+			id = max(id, r.LastPublished)
 			if r.Snapshot != nil {
 				id = max(id, r.Snapshot.ID)
 			}

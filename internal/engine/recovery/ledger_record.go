@@ -91,6 +91,9 @@ type Record struct {
 	// FirstUnlisted is set in a restored record: when the attempt listed the job's directory, no checkpoint with
 	// this or a larger id had its _metadata. It is 0 in records written by earlier releases.
 	FirstUnlisted int64 `json:"first_unlisted,omitempty"`
+	// LastPublished is set in a restored record that is explicit or the first one: the largest checkpoint id in the
+	// job's output that the destinations had, or 0. Later checkpoints have larger ids.
+	LastPublished int64 `json:"last_published,omitempty"`
 	// Outcome is set in a stopped record.
 	Outcome Outcome `json:"outcome,omitempty"`
 	// Losses are the committables that an accepted-loss record abandons, and Note describes the

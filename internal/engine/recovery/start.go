@@ -130,7 +130,7 @@ func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	}
 	restored := Record{
 		Version: RecordVersion, Kind: RestoredRecord, Attempt: a.Number, Time: s.Now(), Explicit: from.explicit, Reprocess: a.Reprocess,
-		FirstUnlisted: s.view.firstUnlisted(), Request: s.carriedRequest(from),
+		FirstUnlisted: s.view.firstUnlisted(), LastPublished: a.lastPublished, Request: s.carriedRequest(from),
 	}
 	if s.Overridden != nil {
 		restored.Overridden = s.Overridden.stored()

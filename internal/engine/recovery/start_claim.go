@@ -44,7 +44,7 @@ func (s *starter) newClaim(h *history) (Record, error) {
 	_, moved := h.moved(r.Storage)
 	// Sinks name their transactions after the lineage. A copy of a directory must not abort those of the original.
 	if r.Lineage == "" || moved || s.appliesFresh(h) {
-		r.Lineage = s.NewLineage()
+		r.Lineage = withinLedger(s.NewLineage(), h.id())
 	}
 	if s.req != (RestoreRequest{}) {
 		r.Request = s.req.stored()

@@ -2,8 +2,6 @@ package recovery
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"log/slog"
 	"math"
 	"os"
@@ -133,9 +131,3 @@ func (o *StartOptions) ensureDefaults() {
 }
 
 func wallClock() int64 { return time.Now().UnixMilli() }
-
-func newLineage() string {
-	var id [8]byte
-	rand.Read(id[:]) // never fails
-	return hex.EncodeToString(id[:])
-}

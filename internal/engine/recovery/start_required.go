@@ -52,9 +52,3 @@ func lacksState(ctx context.Context, o StartOptions) bool {
 	_, err = s.choose(ctx)
 	return errors.Is(err, errNoState) && s.checkLedger(ctx) == nil && s.checkCopy(ctx) == nil
 }
-
-// UnrequestedEmptyState reports whether the attempt restores nothing although the job was never started with --fresh.
-// That is a first start, or one whose checkpoints are missing.
-func (a *Attempt) UnrequestedEmptyState() bool {
-	return a.Restored == nil && !a.starter.Fresh && a.starter.view.freshID == 0
-}

@@ -178,7 +178,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	s.track(n, keyed)
 	c := &stage.Context{
 		Context: jobcontext.With(health.WithOperator(keyed.ctx, n.ID),
-			func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
+			func(v *jobcontext.Values) { v.Lineage, v.Input = cfg.Lineage, jobcontext.InputOf(cfg.Plan.Bounded) }),
 		Job: cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
 		Operator: n.ID, Subtask: index, Parallelism: s.stage.Parallelism, MaxParallelism: s.stage.MaxParallelism,
 		Logger:  cfg.OperatorLogger.With("operator", n.ID, "subtask", index),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/filesink"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -117,4 +118,27 @@ func TestRequiredStateRefusesAnEmptyStart(t *testing.T) {
 	f.countAndSum(newFeed(10))
 	f.job.Graph.StateRequired = true
 	f.start().wantFailure(true, "there is no snapshot to resume from")
+}
+
+// endlessFeed is a feed of an unbounded job.
+type endlessFeed struct{ *feed }
+
+func (endlessFeed) Bounded() bool { return false }
+
+func TestMissingDirectoryRepeatsNoOutput(t *testing.T) {
+	f := newFixture(t)
+	out := t.TempDir()
+	start := func(dir string) *execution {
+		f.build(func(j *stream.Job) stream.Stream[record] {
+			s := stream.From(j, "in", endlessFeed{newFeed(10).release(10)})
+			stream.To(s, "files", filesink.New(filesink.Local(out), filesink.JSONLines[record]()))
+			return s
+		})
+		f.job.Checkpoint.Dir, f.host.JobID = "chk://bucket/"+dir, dir
+		return f.start()
+	}
+	start("jobs").finish()
+	start("missing").wantFailure(true, "sink files", "that its directory does not know", "--fresh")
+	f.job.Restore.Fresh = true
+	start("missing").finish()
 }

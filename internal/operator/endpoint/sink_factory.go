@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/prior"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -157,6 +158,11 @@ func (c *committer[C]) Inspect(ctx context.Context, data [][]byte) error {
 		return err
 	}
 	return inspector.Inspect(ctx, cs)
+}
+
+// FindOutput implements prior.Finder.
+func (c *committer[C]) FindOutput(ctx context.Context, q prior.Query) (prior.Output, error) {
+	return prior.Find(ctx, c.inner, q)
 }
 
 func (c *committer[C]) Sweep(ctx context.Context, stillNewest func() error) error {

@@ -38,6 +38,7 @@ func Publish(c *declare.Call, p Publication) declare.Stream {
 	rows := c.Helper("rows", c.In[0])
 	fuse(rows, p.Table)
 	rows.Load = graph.LoadAwaited
+	rows.FeedsTableSink = true
 	p.stored, p.immediate = rowOptions(c, p.Table.Type), c.TakeFlag("table.Immediately")
 	p.unbounded = slices.ContainsFunc(rows.Sources(), func(s *graph.Node) bool { return s.Options["bounded"] != "true" })
 	if !p.ExactlyOnce {
@@ -93,9 +94,6 @@ func (o *publishOp) open() error {
 func (o *publishOp) warn(c *stage.Context) {
 	if c.CheckpointInterval == 0 && o.unbounded && !o.immediate {
 		c.Logger.Warn("the table is written only at checkpoints, and the job takes no periodic checkpoints; enable checkpoints with --checkpoint-dir, or pass table.Immediately to table.To")
-	}
-	if c.Restore == nil && c.Attempt > 1 {
-		c.Logger.Warn("the table starts without state, so rows that an earlier run has written may stay in the destination although they are obsolete; empty the destination before a fresh start")
 	}
 }
 

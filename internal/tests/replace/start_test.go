@@ -3,10 +3,8 @@
 package replace
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -17,9 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
@@ -256,86 +252,6 @@ func TestRequiredStateRefusesAnEmptyStart(t *testing.T) {
 
 	expect.NoError(t, os.RemoveAll(filepath.Join(c.dir, "job")))
 	wantRefusal()
-}
-
-const (
-	lookedUp    = "has looked for old offsets"
-	startsEmpty = "starts with empty state although its Kafka group has offsets"
-)
-
-func TestEmptyStartWithOffsetsOfTheGroupWarns(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, kafkatest.Start(t).Addr())
-	run := func(lookups, warnings int, opts ...runner.Option) {
-		t.Helper()
-		j := newCopier(t).start(from("in", c.source(kafka.Group("g"))), opts...)
-		j.awaitReading(c)
-		if lookups > 0 {
-			j.awaitLog(lookedUp)
-		}
-		j.stop()
-		j.wantLog(lookedUp, lookups)
-		j.wantLog(startsEmpty, warnings)
-	}
-	run(1, 0, checkpointsIn(c.dir))
-	run(1, 1, checkpointsIn(t.TempDir()))
-	run(0, 0, checkpointsIn(c.dir))
-	run(0, 0, checkpointsIn(t.TempDir()), runner.WithFresh())
-	run(0, 0, runner.WithOption("execution.dry-run.dir", filepath.Join(t.TempDir(), "dry")))
-	c.start = kafka.Committed("g")
-	run(0, 0, checkpointsIn(t.TempDir()))
-}
-
-func TestLookupOfTheGroupOutlastsFailedRequests(t *testing.T) {
-	t.Parallel()
-	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
-	expect.NoError(t, err)
-	t.Cleanup(fake.Close)
-	c := newCluster(t, fake.ListenAddrs()[0])
-	var old kadm.Offsets
-	old.AddOffset(c.In, 0, 0, -1)
-	expect.NoError(t, c.admin.CommitAllOffsets(t.Context(), "g", old))
-	var requests atomic.Int64
-	fake.ControlKey(int16(kmsg.OffsetFetch), func(kmsg.Request) (kmsg.Response, error, bool) {
-		fake.KeepControl()
-		return nil, io.EOF, requests.Add(1) <= 2
-	})
-	source := c.source(kafka.Group("g"), kafka.Client(kgo.RequestRetries(0)))
-	j := newCopier(t).start(from("in", source), append(rarely(), checkpointsIn(c.dir))...)
-	j.awaitLog(lookedUp)
-	j.stop()
-	j.wantLog(startsEmpty, 1)
-}
-
-func TestSlowLookupOfTheGroupNeitherDelaysTheJobNorSeesItsOffsets(t *testing.T) {
-	t.Parallel()
-	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
-	expect.NoError(t, err)
-	t.Cleanup(fake.Close)
-	asked := make(chan struct{})
-	held, release := context.WithCancel(t.Context())
-	defer release()
-	var first atomic.Bool
-	fake.ControlKey(int16(kmsg.OffsetFetch), func(kmsg.Request) (kmsg.Response, error, bool) {
-		if !first.Swap(true) {
-			close(asked)
-			fake.SleepControl(func() { <-held.Done() })
-		}
-		return nil, nil, false
-	})
-	c := newCluster(t, fake.ListenAddrs()[0])
-	c.start = kafka.Latest()
-	j := newCopier(t).start(from("in", c.source(kafka.Group("g"))), append(rarely(), checkpointsIn(c.dir))...)
-	<-asked
-	j.awaitReading(c)
-	await(t, "the offsets of the early checkpoint", func() bool {
-		offsets, _ := c.admin.FetchOffsets(t.Context(), "g")
-		return len(offsets[c.In]) == 2
-	})
-	release()
-	j.awaitLog(lookedUp)
-	j.stop()
-	j.wantLog(startsEmpty, 0)
 }
 
 func TestPatternOnAnotherClusterWarns(t *testing.T) {

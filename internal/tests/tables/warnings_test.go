@@ -163,5 +163,5 @@ func TestWarningsOfARunningTable(t *testing.T) {
 	})
 	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())
 	rows.runUntil("takes no periodic checkpoints", func() {}, dir, runner.WithOption("execution.checkpointing.interval", "0"))
-	rows.runUntil("starts without state", func() {}, dir, runner.WithFresh())
+	rows.runUntil("obsolete rows may stay", func() {}, dir, runner.WithFresh())
 }
