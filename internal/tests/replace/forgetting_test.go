@@ -52,7 +52,8 @@ func TestDeploymentWithoutCheckpointsRepeatsNoOutput(t *testing.T) {
 		broker.Await("out", len(want))
 		expect.NoError(t, h.Stop(t.Context()))
 		got := kafkatest.Values(broker.Read("out"))
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("the topic has %q, want %q", got, want)
 		}
 	}
