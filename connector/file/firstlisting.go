@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,7 +31,7 @@ func newFirstListing(c *sourceConfig, files []Info) firstListing {
 		paths[i] = t.where
 	}
 	slices.Sort(paths)
-	l := firstListing{paths: strings.Join(paths, ", ")}
+	l := firstListing{paths: strings.Join(paths, pathSeparator)}
 	for _, f := range files {
 		l.add(digestOf(f))
 	}
@@ -49,10 +50,47 @@ func digestOf(f Info) int64 {
 
 // otherPaths describes how the targets of c differ from those of the first start, or returns "".
 func (l firstListing) otherPaths(c *sourceConfig) string {
-	if now := newFirstListing(c, nil).paths; l.paths != "" && l.paths != now {
-		return "the paths have changed from " + l.paths + " to " + now
+	now := newFirstListing(c, nil).paths
+	if l.paths == "" || c.resolvePaths(l.paths) == c.resolvePaths(now) {
+		return ""
 	}
-	return ""
+	return "the paths have changed from " + l.paths + " to " + now
+}
+
+// pathSeparator joins the targets in firstListing.paths.
+const pathSeparator = ", "
+
+// resolvePaths returns one spelling for all the spellings of a list of targets, such as in, in/ and /data/in.
+func (c *sourceConfig) resolvePaths(list string) string {
+	paths := strings.Split(list, pathSeparator)
+	_, isLocal := c.storage.(local)
+	for i, where := range paths {
+		paths[i] = strings.TrimSuffix(where, "/")
+		// Without a working directory, a relative path has no other spelling.
+		if absolute, err := filepath.Abs(where); isLocal && err == nil {
+			paths[i] = absolute
+		}
+	}
+	slices.Sort(paths)
+	return strings.Join(paths, pathSeparator)
+}
+
+// spelledAs returns c with the targets as the first start has spelled them, because the digest covers the paths of
+// the files. otherPaths must have found no change.
+func (c *sourceConfig) spelledAs(l firstListing) (*sourceConfig, error) {
+	if newFirstListing(c, nil).paths == l.paths {
+		return c, nil
+	}
+	spelled := *c
+	spelled.targets = nil
+	for where := range strings.SplitSeq(l.paths, pathSeparator) {
+		t, err := newTarget(where)
+		if err != nil {
+			return nil, err
+		}
+		spelled.targets = append(spelled.targets, t)
+	}
+	return &spelled, nil
 }
 
 // otherFiles describes how the files of the same targets differ from those of the first start, or returns "".

@@ -13,7 +13,7 @@ type inputCodec struct {
 }
 
 func (c inputCodec) DescribeInput() string {
-	return "the paths " + newFirstListing(c.config, nil).paths
+	return "the paths " + c.config.resolvePaths(newFirstListing(c.config, nil).paths)
 }
 
 // InputChange lists the files. If none is left, there is no input that the job would ignore.
@@ -28,14 +28,18 @@ func (c inputCodec) InputChange(ctx context.Context, stored []byte) (string, err
 	if change := first.otherPaths(c.config); change != "" || first.paths == "" {
 		return change, nil
 	}
-	files, err := c.config.listDetached(ctx)
+	config, err := c.config.spelledAs(first)
+	if err != nil {
+		return "", err
+	}
+	files, err := config.listDetached(ctx)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", nil
 	case err != nil || len(files) == 0:
 		return "", err
 	}
-	return first.otherFiles(c.config, files), nil
+	return first.otherFiles(config, files), nil
 }
 
 func (inputCodec) StartsAtTime() bool { return false }

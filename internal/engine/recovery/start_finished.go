@@ -34,5 +34,5 @@ func (s *starter) checkFinishedInput(ctx context.Context) error {
 		fresh = s.view.unapplied(fresh, nil)
 	}
 	return refuse("the job has finished, and is now given other input (%s). To read that input with empty state, "+
-		"pass %s or use another checkpoint directory", change, fresh)
+		"pass %s or use another checkpoint directory; the sinks then publish all of it, also the part that the job has read before", change, fresh)
 }

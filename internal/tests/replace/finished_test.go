@@ -87,3 +87,22 @@ func TestFinishedJobDoesNotIgnoreOtherFiles(t *testing.T) {
 	expect.NoError(t, err)
 	wantResults(t, got, text(2))
 }
+
+func TestAnotherSpellingOfAPathIsNoOtherInput(t *testing.T) {
+	t.Parallel()
+	in, dir := t.TempDir(), t.TempDir()
+	writeMinute(t, in, 1)
+	working, err := os.Getwd()
+	expect.NoError(t, err)
+	relative, err := filepath.Rel(working, in)
+	if err != nil {
+		relative = in + "/." // The temporary directory is on another volume.
+	}
+	for _, spelling := range []string{in, in + "/", relative} {
+		_, _, err := runToEnd(t, timed(files(spelling)), passOn, dir)
+		expect.NoError(t, err)
+	}
+	writeMinute(t, in, 2)
+	_, _, err = runToEnd(t, timed(files(relative)), passOn, dir)
+	expect.Error(t, err, "were added, modified or removed")
+}
