@@ -121,7 +121,7 @@ func TestHangingCommitIsNotRepairedForever(t *testing.T) {
 // A broker that is shutting down still answers for its former partitions, but receives no control records.
 func TestFormerLeaderDoesNotFailACommit(t *testing.T) {
 	parallel(t)
-	j := newJob(newCluster(t, v1(), kfake.NumBrokers(2)), ClientOption{func(c *client.Config) { c.MaxPause = time.Second }})
+	j := newJob(newCluster(t, v1(), kfake.NumBrokers(2)), twoPhase, ClientOption{func(c *client.Config) { c.MaxPause = time.Second }})
 	j.mustWrite(j.fake.MoveTopicPartition(j.topic, 0, 0))
 	j.start(1, nil)
 	j.write(1)
