@@ -51,7 +51,7 @@ func (c *sinkConfig) findOutput(ctx context.Context, sink connector.CommitterCon
 	if c.topic != "" {
 		out.Destination = "the topic " + c.topic
 		out.IsEmpty = func(ctx context.Context) (bool, error) { return c.isEmpty(ctx, q.Table) }
-		out.HowToEmpty = "To empty the topic, create it again, or write a tombstone for each key. " +
+		out.HowToEmpty = "To empty the topic, create it again, or write a tombstone for each key and allow the job Read on the topic, so that it sees them. " +
 			"If other writers have rows in it from transactions, delete only this job's rows, and give the sink another id"
 	}
 	return out, markers.explain(err)

@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -30,10 +31,17 @@ type Destination struct {
 // called within StartOptions.Prepare.
 func (a *Attempt) CheckDestinations(ctx context.Context, all []Destination, bounded bool) error {
 	c := &destinationCheck{Attempt: a, dir: a.starter.view, bounded: bounded}
+	// The user must learn of all refusals at once, because emptying one destination rules out resuming.
+	var refusals []error
 	for _, d := range all {
-		if err := c.check(ctx, d); err != nil {
+		err := c.check(ctx, d)
+		if err != nil && !errors.Is(err, ErrRefused) {
 			return err
 		}
+		refusals = append(refusals, err)
+	}
+	if err := errors.Join(refusals...); err != nil {
+		return err
 	}
 	a.NextID = max(a.NextID, a.lastPublished+1)
 	return nil

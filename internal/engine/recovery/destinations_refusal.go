@@ -24,12 +24,12 @@ func (c *destinationCheck) refuseUnknown(d Destination, out prior.Output, unknow
 }
 
 func (c *destinationCheck) refuseRows(out prior.Output, later prior.Commit) error {
-	keep := "start without --fresh or --rewind, which resumes the job"
+	keep := "start without --fresh or --rewind"
 	if !c.hasRun() {
-		keep = "mount the volume, correct the checkpoint directory, or restore the newest snapshot with -s PATH, which resumes the job"
+		keep = "mount the volume, correct the checkpoint directory, or restore the newest snapshot with -s PATH"
 	}
 	return refuse("%s is not empty, and this job has committed rows to it (checkpoint %d of lineage %s) that the state of this start does not know, so obsolete rows would stay. "+
-		"Choices: %s; or empty the destination and repeat the command, which writes all rows again. %s",
+		"Choices: %s, which resumes the job but refills no destination that you have emptied; or empty the destination and repeat the command, which writes all rows again. %s",
 		out.Destination, later.Checkpoint, later.Lineage, keep, out.HowToEmpty)
 }
 

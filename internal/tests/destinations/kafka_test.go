@@ -4,6 +4,7 @@ package destinations
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -136,6 +138,19 @@ func testTableTopic(t *testing.T, writeAhead bool) {
 		f.refusal(dir, "give the sink another id", runner.WithFreshAgain(2))
 		f.sink = "other"
 		f.run(dir, has("a", "b"), runner.WithFreshAgain(2))
+	}
+	cases["two destinations"] = func(f *fixture) {
+		first, second := f.newTopic("compact"), f.out
+		f.build = func(j *stream.Job) {
+			rows := f.table(j)
+			table.To(rows, "out", kafka.TableSink(first, codec.String(), codec.String()))
+			table.To(rows, "out2", kafka.TableSink(second, codec.String(), codec.String()))
+		}
+		dir := f.TempDir()
+		f.put(f.in, "a")
+		f.run(dir, has("a"))
+		refusal := f.refusal(dir, "refills no destination", runner.WithFresh())
+		expect.Error(f.T, errors.New(refusal), first, second)
 	}
 	onBrokers(t, func(t *testing.T, broker func(*testing.T) string) {
 		runCases(t, cases, broker, func(f *fixture) {
