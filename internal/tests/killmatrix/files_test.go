@@ -112,7 +112,7 @@ func (o fileOutput) read() ([]numbered, []total) {
 func readLines[T any](o fileOutput, sink string) (records []T) {
 	o.Helper()
 	visible, hidden := o.list(sink)
-	hidden = slices.DeleteFunc(hidden, func(path string) bool { return isMarker(path) || isFolderNote(path) })
+	hidden = slices.DeleteFunc(hidden, func(path string) bool { return isMarker(path) || isFolderNote(path) || isCommitNote(path) })
 	if len(hidden) > 0 {
 		o.Errorf("uncommitted files are left: %v", hidden)
 	}

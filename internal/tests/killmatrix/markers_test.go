@@ -13,6 +13,7 @@ const markerName = "_SUCCESS"
 
 func isMarker(path string) bool     { return filepath.Base(path) == markerName }
 func isFolderNote(path string) bool { return strings.HasSuffix(path, ".weir-folder") }
+func isCommitNote(path string) bool { return strings.HasSuffix(path, ".weir-commit") }
 
 // observeMarkers checks that no folder gains a file after its marker was first seen. No record of the job is late.
 func (o fileOutput) observeMarkers(sink string) {
