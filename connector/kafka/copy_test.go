@@ -291,7 +291,7 @@ func TestLostCopyIsReportedAndCanBeRestored(t *testing.T) {
 			err = j.tryStart(2, s)
 			expect.Error(t, err, file+" "+name, "restore the file from a backup", held[4].Txn.ID)
 			expect.ErrorIs(t, err, connector.ErrTransactionLost)
-			if lost := err.(interface{ Unwrap() []error }).Unwrap(); len(lost) != 2 { //nolint:errorlint // The engine walks the same tree.
+			if lost := err.(interface{ Unwrap() []error }).Unwrap(); len(lost) != 2 {
 				t.Errorf("%d transactions are reported as lost, want 2", len(lost))
 			}
 			j.wantExact([]int{2, 6})

@@ -41,8 +41,8 @@ type ForAll struct {
 // refuses no other start.
 type Input int
 
+// The values of Input. UnknownInput applies outside a job.
 const (
-	// UnknownInput applies outside a job.
 	UnknownInput Input = iota
 	BoundedInput
 	UnboundedInput

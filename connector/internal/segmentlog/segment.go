@@ -55,8 +55,8 @@ func encodeSegment(buffer, records []byte) []byte {
 		buffer = make([]byte, size)
 	}
 	header := binary.LittleEndian.AppendUint32(append(buffer[:0], magic...), compressedVersion)
-	block := s2.Encode(buffer[headerBytes:size], records)
-	return append(header, block...) // This copies nothing if the block is already in its place.
+	block := s2.Encode(buffer[headerBytes:size], records) //nolint:staticcheck // Snapshots use S2 too, and its successor would add a module to every job.
+	return append(header, block...)                       // This copies nothing if the block is already in its place.
 }
 
 // decodeSegment returns the records of a blob whose Segment has this PlainSize.

@@ -4,12 +4,12 @@ package destinations
 
 import (
 	"testing"
-	"time"
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/jetstream"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/stream"
 )
@@ -27,7 +27,7 @@ func TestRealJetStream(t *testing.T) {
 					stream.To(f.source(j), "out", jetstream.Sink("S", "s.out", codec.String(), jetstream.URL(url)))
 				}
 				f.read = func() []string {
-					time.Sleep(pollInterval) // Callers poll.
+					backoff.Sleep(f.Context(), pollInterval) // Callers poll.
 					return client.Values("S", "s.out")
 				}
 			})

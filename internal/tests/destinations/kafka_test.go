@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -27,7 +28,7 @@ const pollInterval = 20 * time.Millisecond
 func (f *fixture) records(topic string) (records []*kgo.Record) {
 	ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
 	defer cancel()
-	time.Sleep(pollInterval) // Each call opens a client, and callers poll.
+	backoff.Sleep(ctx, pollInterval) // Each call opens a client, and callers poll.
 	first, end := f.offsets(topic)
 	if first == end {
 		return nil

@@ -98,11 +98,6 @@ func (c *copier) awaitReading(in *cluster) {
 	})
 }
 
-func (c *copier) awaitLog(part string) {
-	c.t.Helper()
-	await(c.t, part, func() bool { return strings.Contains(c.log.String(), part) })
-}
-
 func (c *copier) wantLog(part string, times int) {
 	c.t.Helper()
 	if got := strings.Count(c.log.String(), part); got != times {
