@@ -90,6 +90,8 @@ func (r *rollout) start(v version) *pod {
 		build = v.build
 	}
 	p.run = launchAdjusted(r.T, r.dir, v.Options, build, func(j *embedded.Job) { j.SetLocalCopyDir(v.copyDir) })
+	// A job that is still ending can create its local directories again while the test removes them.
+	r.Cleanup(func() { <-p.run.ended })
 	return p
 }
 

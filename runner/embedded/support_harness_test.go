@@ -34,6 +34,8 @@ const never = 10_000 * time.Hour
 
 // run is a job in progress.
 type run struct {
+	// ended is closed when Run has returned.
+	ended  chan struct{}
 	t      *testing.T
 	job    *embedded.Job
 	done   chan error
@@ -68,7 +70,7 @@ func launchAdjusted(t *testing.T, dir string, o embedded.Options, build func(*st
 	adjust func(*embedded.Job),
 ) *run {
 	t.Helper()
-	r := &run{t: t, done: make(chan error, 1), more: make(chan struct{})}
+	r := &run{t: t, ended: make(chan struct{}), done: make(chan error, 1), more: make(chan struct{})}
 	r.ctx, r.cancel = context.WithTimeout(t.Context(), time.Minute)
 	o.Checkpoint.Dir = dir
 	if o.Checkpoint.Interval == 0 {
@@ -83,7 +85,10 @@ func launchAdjusted(t *testing.T, dir string, o embedded.Options, build func(*st
 	o.OnEvent = r.note
 	r.job = jobtest.Job(t, o, build)
 	adjust(r.job)
-	go func() { r.done <- r.job.Run(r.ctx) }()
+	go func() {
+		defer close(r.ended)
+		r.done <- r.job.Run(r.ctx)
+	}()
 	return r
 }
 
