@@ -72,7 +72,7 @@ func TestUnboundedJobThatWritesElsewhereNeedsADirectory(t *testing.T) {
 		build func(*stream.Job)
 		args  string
 		code  int
-		// want is a part of the only complaint, or empty if there is none.
+		// want is a part of the only error message, or empty if there is none.
 		want string
 	}{
 		{call(-1), "run -q", exitUsage, refusal},
@@ -90,8 +90,8 @@ func TestUnboundedJobThatWritesElsewhereNeedsADirectory(t *testing.T) {
 		maker, _ := fake(finish)
 		h := newHarness(tc.build, maker)
 		code := h.run(strings.Fields(tc.args))
-		complaints := strings.Count(h.err.String(), "\n")
-		if code != tc.code || !strings.Contains(h.err.String(), tc.want) || complaints != min(len(tc.want), 1) {
+		messages := strings.Count(h.err.String(), "\n")
+		if code != tc.code || !strings.Contains(h.err.String(), tc.want) || messages != min(len(tc.want), 1) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s", tc.args, code, tc.code, tc.want, &h.err)
 		}
 	}
