@@ -38,8 +38,8 @@ func CaughtUp(reader any, split string) (at time.Time, ok bool) {
 }
 
 // Discovery lets an enumerator that looks for new splits periodically report each
-// round to the engine. The watermark options AwaitDiscovery and FollowWallClock
-// advance event time only as far as the last finished round allows.
+// round to the engine. Event time then advances only as far as the last finished
+// round allows, so that the first records of a new split are not late.
 type Discovery struct{ frontier *frontier.Frontier }
 
 // NewDiscovery declares that the enumerator will report its rounds. Call it no

@@ -20,7 +20,7 @@ import (
 // subtask without splits is. The timeouts of Idle and FollowWallClock run while the subtask waits for records, whatever
 // keeps them away, except while [LoadFirst] pauses its source or a scheduled run waits for its backlog. Without them, a
 // subtask also holds back event time after a pause of its input, until its next record.
-// A strategy with Align or AwaitDiscovery is a build error, because these options need splits.
+// A strategy with Align is a build error, because only a source can pause its splits.
 func AssignEventTime[T any](s Stream[T], id string, strategy watermark.Strategy[T], opts ...Option) Stream[T] {
 	return Stream[T](addAssigner(s.input(), id, *erased.Convert[watermark.Strategy[erased.Opaque]](&strategy), opts))
 }

@@ -94,8 +94,8 @@ func TestStrategyDescriptionsAndConflicts(t *testing.T) {
 	base := watermark.Bounded(5*time.Second, click.EventTime)
 	for want, s := range map[string]watermark.Strategy[click]{
 		"none": {}, "no event time": watermark.NoEventTime[click](), "monotonous": watermark.Monotonous(click.EventTime),
-		"bounded(5s) idle(1m0s) await-discovery": base.Idle(time.Minute).AwaitDiscovery(),
-		"bounded(5s) follow-wall-clock(30s)":     base.FollowWallClock(30 * time.Second),
+		"bounded(5s) idle(1m0s)":             base.Idle(time.Minute),
+		"bounded(5s) follow-wall-clock(30s)": base.FollowWallClock(30 * time.Second),
 	} {
 		if s.String() != want || s.Err() != nil {
 			t.Errorf("got %q with error %v, want %q", s, s.Err(), want)
@@ -103,7 +103,7 @@ func TestStrategyDescriptionsAndConflicts(t *testing.T) {
 	}
 	for _, s := range []watermark.Strategy[click]{
 		base.FollowWallClock(0), base.Idle(time.Second).FollowWallClock(time.Second),
-		watermark.NoEventTime[click]().AwaitDiscovery(), watermark.Strategy[click]{}.FollowWallClock(time.Second),
+		watermark.Strategy[click]{}.FollowWallClock(time.Second),
 	} {
 		if s.Err() == nil {
 			t.Errorf("%v is accepted", s)

@@ -26,7 +26,7 @@ func NewSplits[T any](s Strategy[T]) *Splits[T] { return (*Splits[T])(s.config.o
 func (c *config) newTracker() *splittime.Tracker {
 	return splittime.NewTracker(splittime.Strategy{
 		Identity: c.identity(), Generate: c.generate, Records: c.records, Idle: c.idle, WallLag: c.wallLag,
-		MaxAhead: c.maxAhead, LimitsAhead: c.limited, OrderFiles: c.orderFiles,
+		MaxAhead: c.maxAhead, LimitsAhead: c.limited,
 	})
 }
 

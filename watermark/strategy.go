@@ -34,10 +34,8 @@ type config struct {
 	limited    bool
 	align      Alignment
 	// wallLag is the argument of FollowWallClock in milliseconds, or 0.
-	wallLag        int64
-	awaitDiscovery bool
-	orderFiles     bool
-	excluded       bool
+	wallLag  int64
+	excluded bool
 	// name describes the constructor.
 	name string
 	err  error
@@ -145,7 +143,7 @@ func (s Strategy[T]) WithTimestamps(assign func(v T, source int64) int64) Strate
 }
 
 // Idle excludes a split from the minimum once it has had nothing to read for d. Without Idle, a
-// quiet split holds back event time. d must be a positive whole number of milliseconds.
+// quiet split holds back event time, as does a watched folder without new files. d must be a positive whole number of milliseconds.
 //
 // The Kafka and file sources confirm that a split is empty, so a backlog, an unreachable server or
 // a paused process never makes a split idle. If the reader does not implement
@@ -179,39 +177,6 @@ func (c *config) withFollowWallClock(lag time.Duration) *config {
 		err = fmt.Errorf("watermark.FollowWallClock 0s: the lag must be positive")
 	}
 	return c.failed(err).needsGenerator("FollowWallClock")
-}
-
-// AwaitDiscovery advances event time only as far as the source's last discovery
-// of partitions, topics or files allows. The records of a split that is added
-// while the job runs are then not late, provided that the out-of-orderness bound
-// holds for the input as a whole. Results are delayed by up to the discovery
-// interval, and event time stands still while discovery fails. For files that
-// overlap in time, use [Strategy.OrderFiles].
-func (s Strategy[T]) AwaitDiscovery() Strategy[T] {
-	return Strategy[T]{config: s.config.clone().withAwaitDiscovery()}
-}
-
-func (c *config) withAwaitDiscovery() *config {
-	c.awaitDiscovery = true
-	return c.needsGenerator("AwaitDiscovery")
-}
-
-// OrderFiles replays files that overlap in time without making their records late, also within a hybrid
-// source. At each start, and for each new file, the file source reads the first records of every unread
-// file, or of every range of a large file. It assigns them in the order of their event times instead of their
-// paths, and holds event time at the earliest one that is not yet read. The out-of-orderness bound must hold
-// within each file. Windows and joins keep the event time that the files being read span, however long
-// the history is.
-//
-// The option includes [Strategy.AwaitDiscovery], which is its only effect on other sources. The format and the
-// timestamp function see the first records twice, on different goroutines, and must give the same results.
-func (s Strategy[T]) OrderFiles() Strategy[T] {
-	return Strategy[T]{config: s.config.clone().withOrderFiles()}
-}
-
-func (c *config) withOrderFiles() *config {
-	c.awaitDiscovery, c.orderFiles = true, true
-	return c.needsGenerator("OrderFiles")
 }
 
 func (c *config) needsGenerator(option string) *config {
@@ -283,12 +248,6 @@ func (c *config) describe() string {
 	option(c.wallLag > 0, "follow-wall-clock", c.wallLag)
 	option(c.limited, "max-ahead", c.maxAhead)
 	option(c.align.Group != "", "align:"+c.align.Group, c.align.Drift)
-	if c.awaitDiscovery {
-		text += " await-discovery"
-	}
-	if c.orderFiles {
-		text += " order-files"
-	}
 	return text
 }
 
@@ -302,11 +261,6 @@ func (s Strategy[T]) AssignsTimestamps() bool { return s.config.orZero().assign 
 
 // OutOfOrderness returns the argument d of Bounded, and 0 for all other strategies.
 func (s Strategy[T]) OutOfOrderness() time.Duration { return s.config.orZero().bound }
-
-// AwaitsDiscovery reports whether AwaitDiscovery was called.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) AwaitsDiscovery() bool { return s.config.orZero().awaitDiscovery }
 
 // WallClockLag returns the lag of FollowWallClock in milliseconds, or 0 if it is not set.
 //

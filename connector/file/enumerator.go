@@ -24,7 +24,7 @@ type enumerator struct {
 	release func() error
 	// split is the maximum size of a split in bytes, or 0 for whole files.
 	split int64
-	// order is nil unless the watermark strategy has OrderFiles.
+	// order is nil unless the source makes watermarks.
 	order *timeOrder
 
 	started    bool // the first discovery of the job is done
@@ -324,7 +324,7 @@ func (e *enumerator) serveWaiting() error {
 	}
 	e.waiting = still
 	e.catchingUp = e.catchingUp && (e.loading || len(still) < e.ctx.Parallelism())
-	// With OrderFiles, the hold on event time covers the splits that remain in the queue.
+	// With an order, the hold on event time covers the splits that remain in the queue.
 	if e.done != nil && len(e.writing) == 0 && (e.backlog <= 0 || e.order != nil) {
 		e.done()
 		e.done = nil
@@ -332,13 +332,11 @@ func (e *enumerator) serveWaiting() error {
 	return nil
 }
 
-// assignNothing tells a reader that there is no file for it, so that it does not hold back the other readers.
+// assignNothing tells a reader that there is no file for it, so that it does not hold back the other readers. The
+// source still holds event time, because the next file may continue the last one.
 func (e *enumerator) assignNothing(subtask int) error {
 	assign := func() error { return e.ctx.Assign(subtask) }
-	if e.config.holdsTime {
-		return frontier.SendWaiting(e.ctx.Context(), frontier.ForInput, assign)
-	}
-	return assign()
+	return frontier.SendWaiting(e.ctx.Context(), frontier.ForInput, assign)
 }
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {

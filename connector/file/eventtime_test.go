@@ -30,9 +30,7 @@ func writeFiles(t *testing.T, contents ...string) string {
 	return dir
 }
 
-// The files are read in the reverse order of their times, so without AwaitDiscovery
-// the first file closes the windows of the others. Without FollowWallClock the
-// window of the first file never closes.
+// The paths are in the reverse order of the times. Without FollowWallClock the window of the newest file never closes.
 func TestWatchedDirectoryAwaitsDiscoveryAndFollowsTheWallClock(t *testing.T) {
 	dir := writeFiles(t, "50000\n", "40000\n", "30000\n", "20000\n", "10000\n")
 	out := collect.New[int64]()
@@ -41,7 +39,7 @@ func TestWatchedDirectoryAwaitsDiscoveryAndFollowsTheWallClock(t *testing.T) {
 	go func() {
 		ended <- runner.Run(ctx, "watch", func(j *stream.Job) {
 			times := stream.From(j, "in", file.Source(dir, file.JSONLines[int64](), file.Watch(10*time.Millisecond)),
-				watermark.Monotonous(time.UnixMilli).AwaitDiscovery().FollowWallClock(50*time.Millisecond))
+				watermark.Monotonous(time.UnixMilli).FollowWallClock(50*time.Millisecond))
 			stream.To(stream.Aggregate(stream.KeyBy(times, func(int64) int { return 0 }), "count", window.Tumbling(time.Second), agg.Count[int64](),
 				func(_ int, w window.Span, _ int64) int64 { return w.Start }), "out", out)
 		}, runner.WithParallelism(2))

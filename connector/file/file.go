@@ -4,8 +4,8 @@
 //
 // Each file is read once and must not change while it is read. Every record is read exactly
 // once, even after failures. Large files are split into ranges that several subtasks read in
-// parallel. Files are assigned in the order of their paths, or of their event times if the watermark
-// strategy has OrderFiles.
+// parallel. Files are assigned in the order of their paths, or of their first event times if the source
+// has a watermark strategy. The format and the timestamp function then see the first records of a file twice.
 package file
 
 import (
@@ -48,7 +48,6 @@ type sourceConfig struct {
 	quiet        time.Duration
 	skipVanished bool
 	reread       bool
-	holdsTime    bool
 	resumed      []string
 	undecodable  func(Undecodable) error
 	skip         bool
@@ -159,6 +158,9 @@ func Ignore(patterns ...string) Option {
 // positive, and reads each file once. A file is identified by its path, so a file that is touched,
 // replaced or appended to causes a warning and is not read again, unless [RereadChanged] is set.
 // [Remember] sets how long a path is remembered.
+//
+// Event time passes the records of a file at the next scan, and stays at the end of the files until another arrives, as
+// in a quiet Kafka partition. If the watermark strategy has Idle, the source becomes idle at the first scan after that timeout.
 func Watch(every time.Duration) Option {
 	return func(c *sourceConfig) {
 		if every <= 0 {
@@ -167,14 +169,6 @@ func Watch(every time.Duration) Option {
 		c.every = every
 	}
 }
-
-// HoldEventTime makes a source with [Watch] hold event time at the end of its files until the next file arrives, as a
-// quiet Kafka partition does. If the watermark strategy has Idle, the source becomes idle at the first scan after that
-// timeout.
-//
-// By default, a source without unread files is idle at once. The other inputs of a join or a union then move on, and
-// the records of a delayed file are late. On a bounded source the option has no effect, and the job warns.
-func HoldEventTime() Option { return func(c *sourceConfig) { c.holdsTime = true } }
 
 // Remember sets how long a source with [Watch] remembers the paths that it has discovered. It
 // remembers the files that were modified at most d before the newest file. A new file that is older

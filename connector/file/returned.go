@@ -6,7 +6,7 @@ import (
 )
 
 // AddSplitsBack puts the splits at the front of the queue, because they are the oldest. The splits that a reader had in
-// the snapshot go back to it, so that they hold back event time and get their watermarks back. With OrderFiles, they
+// the snapshot go back to it, so that they hold back event time and get their watermarks back. With a timeOrder, they
 // wait for their turn instead.
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	e.unassigned = append(slices.Clone(splits), e.unassigned...)

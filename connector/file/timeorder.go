@@ -46,7 +46,7 @@ func previewOf[T any](format Format[T]) previewFunc {
 	}
 }
 
-// timeOrder is the enumerator's part of watermark.Strategy.OrderFiles. It is not stored, because the next attempt may
+// timeOrder orders the splits by their first event times. It is not stored, because the next attempt may
 // have another strategy.
 type timeOrder struct {
 	*frontier.Order
@@ -61,7 +61,7 @@ type timeOrder struct {
 	sorted     bool // the first listing has been sorted
 }
 
-// newTimeOrder returns nil unless the source has OrderFiles.
+// newTimeOrder returns nil unless the source makes watermarks.
 func newTimeOrder(ctx context.Context, preview previewFunc) *timeOrder {
 	order := frontier.OrderOf(ctx)
 	if order == nil {
@@ -71,7 +71,7 @@ func newTimeOrder(ctx context.Context, preview previewFunc) *timeOrder {
 	return &timeOrder{Order: order, preview: preview, first: map[Split]int64{}, backlogEnd: watermark.None}
 }
 
-// serveQueue continues the assignment after splits were added to the queue. With OrderFiles, it first reads their first
+// serveQueue continues the assignment after splits were added to the queue. With a timeOrder, it first reads their first
 // records and sorts the queue.
 func (e *enumerator) serveQueue() error {
 	o := e.order

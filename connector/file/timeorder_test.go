@@ -67,7 +67,7 @@ func overlapping(seed uint64) (fsys fstest.MapFS, records int64) {
 }
 
 func TestOverlappingFilesAreReplayedExactly(t *testing.T) {
-	ordered := watermark.Bounded(50*time.Millisecond, time.UnixMilli).OrderFiles()
+	ordered := watermark.Bounded(50*time.Millisecond, time.UnixMilli)
 	for _, parallelism := range []int{1, 2, 16} {
 		for name, strategy := range map[string]watermark.Strategy[int64]{"plain": ordered, "idle": ordered.Idle(time.Millisecond), "aligned": ordered.Align("files", time.Second)} {
 			fsys, records := overlapping(uint64(parallelism))
@@ -91,7 +91,7 @@ func TestWatchedBacklogAdvancesEventTime(t *testing.T) {
 	out := collect.New[int64]()
 	job := jobtest.Job(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
 		src := file.Source(dir, file.JSONLines[int64](), file.Watch(time.Hour))
-		stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli).OrderFiles()), 1), "out", out)
+		stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), 1), "out", out)
 	})
 	done := make(chan error, 1)
 	go func() { done <- job.Run(ctx) }()
@@ -112,7 +112,7 @@ func TestScheduledRunsOrderTheirFiles(t *testing.T) {
 		defer cancel()
 		expect.NoError(t, runner.Run(ctx, "scheduled", func(j *stream.Job) {
 			src := file.Source(dir, file.JSONLines[int64](), file.Watch(time.Hour))
-			stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli).OrderFiles()), 1), "out", out)
+			stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), 1), "out", out)
 		}, runner.WithParallelism(parallelism), runner.WithLogger(slog.New(slog.DiscardHandler)), runner.WithOption("execution.until-caught-up", "true"),
 			runner.WithOption("execution.checkpointing.dir", state), runner.WithOption("execution.checkpointing.interval", "1 h")))
 		if got := out.Values(); !slices.Equal(got, want) {
@@ -125,17 +125,6 @@ func TestScheduledRunsOrderTheirFiles(t *testing.T) {
 	run(1, 2, 3, 1)
 }
 
-func TestWarningAboutLateFilesNamesOrderFiles(t *testing.T) {
-	src := file.Source(writeFiles(t, "1000\n9000\n", "1001\n9001\n"), file.JSONLines[int64]())
-	var log strings.Builder
-	jobtest.Run(t, embedded.Options{Parallelism: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
-		stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), 1), "out", collect.New[int64]())
-	})
-	if !strings.Contains(log.String(), "OrderFiles()") {
-		t.Errorf("the log does not name the option:\n%s", &log)
-	}
-}
-
 func TestPanicInAPreviewIsLogged(t *testing.T) {
 	src := file.Source(writeFiles(t, "1000\n2000\n"), file.JSONLines[int64]())
 	var called atomic.Bool
@@ -144,7 +133,7 @@ func TestPanicInAPreviewIsLogged(t *testing.T) {
 			panic("only once")
 		}
 		return time.UnixMilli(at)
-	}).OrderFiles()
+	})
 	var log strings.Builder
 	out := collect.New[int64]()
 	options := embedded.Options{Parallelism: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
@@ -160,7 +149,7 @@ func TestPanicInAPreviewIsLogged(t *testing.T) {
 // each 20 s, and each second has 500 windows of two records.
 func BenchmarkReplayState(b *testing.B) {
 	strategies := map[string]watermark.Strategy[int64]{
-		"ordered": watermark.Monotonous(time.UnixMilli).OrderFiles(),
+		"ordered": watermark.Monotonous(time.UnixMilli),
 		"held":    watermark.Strategy[int64]{}.WithTimestamps(func(at, _ int64) int64 { return at }),
 	}
 	for _, periods := range []int{100, 1000} {
@@ -232,14 +221,14 @@ func (f *slowFormat) Close() error {
 	return nil
 }
 
-func TestOrderFilesOpensNoMoreLargeFilesThanItsReaders(t *testing.T) {
+func TestPreviewOpensNoMoreLargeFilesThanTheReaders(t *testing.T) {
 	for size, wantCrowded := range map[int]bool{1: true, 9 << 20: false} {
 		synctest.Test(t, func(t *testing.T) {
 			content, format := &fstest.MapFile{Data: make([]byte, size)}, new(slowFormat)
 			fsys := fstest.MapFS{"in/a": content, "in/b": content, "in/c": content}
 			jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
 				src := file.Source("in", format, file.In(file.FS(fsys)))
-				stream.To(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli).OrderFiles()), "out", collect.New[int64]())
+				stream.To(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), "out", collect.New[int64]())
 			})
 			if format.crowded.Load() != wantCrowded {
 				t.Errorf("more than two files of %d bytes were open: %v, want %v", size, !wantCrowded, wantCrowded)

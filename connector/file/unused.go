@@ -10,18 +10,11 @@ import (
 )
 
 // unusedOptions returns a build warning for each option that needs Watch, if the source lacks it.
-func (c *sourceConfig) unusedOptions() (warnings []string) {
-	if c.every > 0 {
+func (c *sourceConfig) unusedOptions() []string {
+	if c.every > 0 || c.remember == defaultRemember {
 		return nil
 	}
-	const needsWatch = " has no effect on a bounded source; add file.Watch, or remove the option"
-	if c.holdsTime {
-		warnings = append(warnings, "file.HoldEventTime"+needsWatch)
-	}
-	if c.remember != defaultRemember {
-		warnings = append(warnings, "file.Remember"+needsWatch)
-	}
-	return warnings
+	return []string{"file.Remember has no effect on a bounded source; add file.Watch, or remove the option"}
 }
 
 func (f csvFormat[T]) unusedOptions() []string {

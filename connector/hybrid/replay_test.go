@@ -100,7 +100,7 @@ func TestArchiveOfTheFileSinkIsReplayedBeforeATopic(t *testing.T) {
 					kafka.Source("new", codec.String(), broker, kafka.DiscoverEvery(50*time.Millisecond)))
 				options := embedded.Options{Parallelism: parallelisms[i], Checkpoint: checkpoint.Options{Dir: dir, Interval: 20 * time.Millisecond}}
 				job := jobtest.Job(t, options, func(j *stream.Job) {
-					in := stream.From(j, "in", chain, watermark.Bounded(5*time.Second, secondOf).OrderFiles())
+					in := stream.From(j, "in", chain, watermark.Bounded(5*time.Second, secondOf))
 					stream.To(stream.Aggregate(stream.KeyBy(in, func(string) string { return "" }), "count", window.Tumbling(time.Minute), agg.Count[string](),
 						func(_ string, _ window.Span, n int64) string { return fmt.Sprint(n) }), "out", out)
 				})

@@ -42,7 +42,7 @@ type sourceConfig struct {
 	pattern         *regexp.Regexp
 	start           Position
 	stop            *Position
-	discovery       time.Duration
+	discovery       *time.Duration
 	readUncommitted bool
 	group           string
 	missing         MissingOffset
@@ -95,7 +95,7 @@ func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *Topic
 }
 
 func newSourceConfig(topic string, opts []SourceOption) sourceConfig {
-	c := sourceConfig{Config: client.NewConfig(), discovery: 5 * time.Second, ownBudget: jobcontext.NewFetchBudget(0, 0)}
+	c := sourceConfig{Config: client.NewConfig(), ownBudget: jobcontext.NewFetchBudget(0, 0)}
 	if topic != "" {
 		c.topics = []string{topic}
 	}
@@ -146,13 +146,13 @@ func Until(p Position) SourceOption {
 }
 
 // DiscoverEvery sets how often an unbounded source checks for new partitions and topics. The
-// default is 5 s. If d is zero or negative, the source checks only at startup. A bounded source
-// checks once, when the job first starts.
+// default is 500 ms for named topics whose watermarks the job needs, and otherwise 5 s. If d is zero or
+// negative, the source checks only at startup. A bounded source checks once, when the job first starts.
 //
-// Records that a partition receives before it is discovered may be late, unless the watermark
-// strategy has AwaitDiscovery.
+// Event time waits for each check, so that the records of a new partition are not late. Results that
+// wait for a watermark are thus delayed by up to d, and event time stands still while the checks fail.
 func DiscoverEvery(d time.Duration) SourceOption {
-	return sourceOption(func(c *sourceConfig) { c.discovery = d })
+	return sourceOption(func(c *sourceConfig) { c.discovery = &d })
 }
 
 // ReadUncommitted makes the source also read the records of open and aborted transactions.
@@ -250,7 +250,7 @@ func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], re
 	if at, ok := connector.ChooseStart(ctx, c.start.identity(), restored != nil && restored.Started); ok {
 		c.start = Timestamp(at)
 	}
-	cl, err := c.Open()
+	cl, err := c.Open(kgo.MetadataMinAge(metadataCache))
 	if err != nil {
 		return nil, err
 	}

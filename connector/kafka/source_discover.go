@@ -16,9 +16,32 @@ import (
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// metadataLag is how old the metadata that a discovery sees may be. It covers the
-// client's cache and the time that a change takes to reach all brokers.
-const metadataLag = 500 * time.Millisecond
+const (
+	// metadataCache is how long the enumerator's client answers from its cache.
+	metadataCache = 10 * time.Millisecond
+	// metadataLag is how old the metadata that a discovery sees may be. It covers that
+	// cache and the time that a change takes to reach all brokers.
+	metadataLag = 70 * time.Millisecond
+)
+
+// The defaults of DiscoverEvery. A pattern keeps the slow one, because it lists all topics of the cluster.
+const (
+	quickDiscovery = 500 * time.Millisecond
+	slowDiscovery  = 5 * time.Second
+)
+
+// discoveryInterval returns the time between discoveries, or 0 if there is only one. ctx is that of the enumerator.
+func (c *sourceConfig) discoveryInterval(ctx context.Context) time.Duration {
+	switch {
+	case c.stop != nil:
+		return 0
+	case c.discovery != nil:
+		return max(0, *c.discovery)
+	case c.pattern == nil && jobcontext.From(ctx).FeedsEventTime:
+		return quickDiscovery
+	}
+	return slowDiscovery
+}
 
 // discovery is the result of one round of partition discovery.
 type discovery struct {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -83,12 +84,12 @@ func (e *enumerator) Start() error {
 		e.ready = true // A bounded source discovers partitions only once.
 		return nil
 	}
-	period := max(0, e.config.discovery)
-	if e.bounded() {
-		period = 0
-	}
+	period := e.config.discoveryInterval(e.ctx.Context())
 	if period > 0 {
 		e.discoverer.rounds = connector.NewDiscovery(e.ctx.Context())
+	}
+	if e.discoverer.rounds != nil { // Each round begins with a wait, which is part of the interval.
+		period = max(period-metadataLag, time.Millisecond)
 	}
 	e.retry = e.config.NewRetrier(e.ctx.Context(), "discovering Kafka partitions")
 	e.discoverer.first, _ = e.config.resolvedStart(e.ctx.Context()).Kept().(firstSplits)

@@ -91,6 +91,8 @@ type ForCommitter struct {
 type ForEnumerator struct {
 	SourceStart
 	Load Load
+	// FeedsEventTime is true if an operator or a sink waits for the source's watermarks, and so for its discoveries.
+	FeedsEventTime bool
 	// Reload names the tables whose rows the source must all deliver again before it is loaded.
 	Reload []string
 	// FormerLineages has the last attempt of each other lineage that has used the job's directory.

@@ -90,15 +90,15 @@ func describeCause(cause inputtime.Cause, origin string) string {
 			"add Align to the sources of that job"
 	case inputtime.Idleness:
 		return "event time moved on while " + origin + ", or one of its splits, was idle: " +
-			"raise or remove the timeout of Idle, or pass file.HoldEventTime to a source that watches files"
+			"raise or remove the timeout of Idle"
 	case inputtime.Mixing:
 		return "several partitions or files were mixed before " + origin + " assigned event time: " +
 			"pass the watermark strategy to stream.From, which has a watermark for each split"
 	}
 	return "no split is out of order or was idle in this run: " +
-		"if the split is new, add AwaitDiscovery or OrderFiles to the watermark strategy; " +
 		"if the strategy has FollowWallClock, raise its lag; " +
-		"if an operator emits records with earlier times, raise the bound of the watermark strategy"
+		"if a new file or partition begins with old records, or an operator emits records with earlier times, " +
+		"raise the bound of the watermark strategy"
 }
 
 // DescribeRecord identifies a record by its key and its event time.

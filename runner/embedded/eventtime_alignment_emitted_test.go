@@ -73,18 +73,14 @@ type alignedPair struct {
 const pairRecords, pairDrift = 50_000, 1000
 
 // newAlignedPair returns a job whose source "other" is idle.
-func newAlignedPair(t *testing.T, awaitDiscovery bool, interval time.Duration) *alignedPair {
+func newAlignedPair(t *testing.T, interval time.Duration) *alignedPair {
 	t.Helper()
 	p := &alignedPair{t: t, mixed: collect.New[int](), other: collect.New[int]()}
 	aligned := clocked(millis).Align("both", pairDrift*time.Millisecond).AlignInterval(interval)
-	strategy := aligned
-	if awaitDiscovery {
-		strategy = aligned.AwaitDiscovery()
-	}
 	options := SteppedOptions{Parallelism: 2, Attempt: 1, Blobs: mem.New(), Rounds: 1000}
 	p.Stepped = stepped(t, options, func(j *stream.Job) {
 		single := []stream.Option{stream.Parallelism(1)}
-		stream.To(stream.From(j, "mixed", mixedSource{numbers(pairRecords)}, strategy), "mixed-out", p.mixed)
+		stream.To(stream.From(j, "mixed", mixedSource{numbers(pairRecords)}, aligned), "mixed-out", p.mixed)
 		stream.To(stream.FromWith(j, "other", numbers(pairRecords), single, aligned), "other-out", p.other, single...)
 	})
 	p.Subtasks("mixed")[0].Context.Frontier.(*frontier.Frontier).EnumeratorStarted()
@@ -135,7 +131,7 @@ func TestAlignmentCountsTheEmittedWatermark(t *testing.T) {
 	t.Parallel()
 	const old, reached = 10, 5000
 	for name, test := range map[string]struct {
-		awaitDiscovery, switches bool
+		switches bool
 		// Before subtask 0 reads, subtask 1 reads an old file if reads is true. If waits is true, it then gets an
 		// empty assignment with wait.
 		reads, waits bool
@@ -144,11 +140,11 @@ func TestAlignmentCountsTheEmittedWatermark(t *testing.T) {
 		"switch before its first report": {switches: true},
 		"switch after an old file":       {switches: true, reads: true, waits: true, wait: frontier.ForSwitch},
 		"wait for input":                 {reads: true, waits: true, wait: frontier.ForInput},
-		"AwaitDiscovery":                 {awaitDiscovery: true, reads: true, waits: true},
+		"no wait":                        {reads: true, waits: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newAlignedPair(t, test.awaitDiscovery, time.Second)
+				p := newAlignedPair(t, time.Second)
 				p.assignNothing(0, frontier.NotWaiting)
 				if test.reads {
 					p.assign("mixed", 1, smallFile(old))
@@ -179,7 +175,7 @@ func TestAlignmentIgnoresAnIdleSubtaskUntilItHasRead(t *testing.T) {
 	for name, idleBeforeSwitch := range map[string]bool{"idle before the switch": true, "idle after it": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newAlignedPair(t, false, interval)
+				p := newAlignedPair(t, interval)
 				p.assignNothing(0, frontier.NotWaiting)
 				if idleBeforeSwitch {
 					p.assignNothing(1, frontier.ForSwitch)
@@ -210,7 +206,7 @@ func TestAlignmentDoesNotPauseOldRecordsBehindTheEmittedWatermark(t *testing.T) 
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const slowest, reached = 3000, 20_000
-		p := newAlignedPair(t, true, time.Second)
+		p := newAlignedPair(t, time.Second)
 		p.assignNothing(1, frontier.NotWaiting)
 		p.assign("mixed", 0, smallFile(reached))
 		p.assign("other", 0, datagen.Split{From: slowest, Next: slowest, To: slowest + 1, Step: 1})

@@ -103,21 +103,10 @@ func TestPartitionAddedWhileRunning(t *testing.T) {
 	}
 	// With two subtasks the new partition goes to a subtask that was idle.
 	for _, parallelism := range []int{1, 2} {
-		virtualTest(t, fmt.Sprint("warns/", parallelism), func(t *testing.T) {
-			tp := &topic{}
-			tp.put(0)
-			job := startVirtual(t, parallelism, func(j *stream.Job) { newPerSecond().count(stream.From(j, "in", tp, inOrder())) })
-			feed(tp)
-			job.wantWarning("first records of a new split are late", "split=p1", "records=39", "AwaitDiscovery")
-			job.wantWarning("late records were dropped", "operator=count", "key k at 2000-01-01T00:00:11.05Z", "stream.LateTo")
-			if late := job.Status().RecordsLate; late != 30 {
-				t.Errorf("%d late records, want those of three windows", late)
-			}
-		})
 		virtualTest(t, fmt.Sprint("awaits discovery/", parallelism), func(t *testing.T) {
 			tp, out := &topic{}, newPerSecond()
 			tp.put(0)
-			job := startVirtual(t, parallelism, func(j *stream.Job) { out.count(stream.From(j, "in", tp, inOrder().AwaitDiscovery())) })
+			job := startVirtual(t, parallelism, func(j *stream.Job) { out.count(stream.From(j, "in", tp, inOrder())) })
 			feed(tp)
 			// The last second, with 10 records of each partition, is still open.
 			if got := out.total(); got != 300+190-20 || len(job.warnings()) > 0 {
@@ -130,7 +119,7 @@ func TestPartitionAddedWhileRunning(t *testing.T) {
 func TestWallClockClosesTheLastWindow(t *testing.T) {
 	t.Parallel()
 	for name, strategy := range map[string]watermark.Strategy[time.Time]{
-		"alone": inOrder().FollowWallClock(10 * time.Second), "with AwaitDiscovery": inOrder().FollowWallClock(10 * time.Second).AwaitDiscovery(),
+		"monotonous": inOrder().FollowWallClock(10 * time.Second),
 	} {
 		virtualTest(t, name, func(t *testing.T) {
 			tp, out := &topic{confirms: true}, newPerSecond()

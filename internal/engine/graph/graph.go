@@ -103,8 +103,6 @@ type Node struct {
 	AssignsTimestamps bool
 	// OutOfOrderness is the bound of the node's watermark strategy, or 0.
 	OutOfOrderness time.Duration
-	// AwaitsDiscovery is true if that strategy has AwaitDiscovery or OrderFiles. Only a source applies them.
-	AwaitsDiscovery bool
 	// StrategyID is splittime.Saved.Strategy for the node's watermark strategy, or "".
 	StrategyID string
 	// MaxAhead is that option of the strategy in milliseconds, or nil.

@@ -50,3 +50,19 @@ func (g *Graph) OutOfOrdernessOf(source *Node) time.Duration {
 	}
 	return bound
 }
+
+// NeededTimeOrigins returns the time origins whose watermarks an operator or a sink needs.
+func (p *Plan) NeededTimeOrigins() map[*Node]bool {
+	needed := map[*Node]bool{}
+	for _, s := range p.Stages {
+		for _, n := range s.Nodes {
+			if !n.usesWatermarks() {
+				continue
+			}
+			for _, origin := range n.TimeOrigins() {
+				needed[origin] = true
+			}
+		}
+	}
+	return needed
+}

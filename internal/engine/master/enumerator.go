@@ -28,9 +28,11 @@ type enumerator struct {
 	config      connector.Config
 	metrics     *stage.Metrics
 	frontier    *frontier.Frontier
-	readers     []Link // by subtask
-	factory     stage.SourceFactory
-	restored    []byte
+	// feedsEventTime is jobcontext.Values.FeedsEventTime.
+	feedsEventTime bool
+	readers        []Link // by subtask
+	factory        stage.SourceFactory
+	restored       []byte
 	// back holds the restored splits that the enumerator must reassign, indexed by the subtask that
 	// had them.
 	back    [][][]byte
@@ -137,6 +139,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	e.ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
 		v.SourceStart = e.sourceStart
 		v.Load = e.load
+		v.FeedsEventTime = e.feedsEventTime
 		v.Reload = e.reload
 		v.StartTime = e.startTime
 		v.StartPosition = &e.startPosition

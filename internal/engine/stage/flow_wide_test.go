@@ -25,6 +25,7 @@ func (*burst) Open(*Context) error                 { return nil }
 func (*burst) Close() error                        { return nil }
 func (*burst) Flush() error                        { return nil }
 func (*burst) Loaded() bool                        { return false }
+func (*burst) Released() (int64, bool)             { return 0, false }
 func (*burst) BacklogRead() bool                   { return false }
 func (*burst) Pending() bool                       { return false }
 func (*burst) NextProcessingTime() (int64, bool)   { return math.MaxInt64, false }

@@ -107,6 +107,9 @@ type Source interface {
 	// time in milliseconds. backPressured is true if back-pressure has kept the stage from polling
 	// since the last call.
 	Watermark(now int64, backPressured bool) (wm int64, idle bool)
+	// Released returns the source's event time if other subtasks have advanced it beyond the last result of this
+	// method and of Watermark. It is cheap enough for each batch.
+	Released() (wm int64, advanced bool)
 }
 
 // SourceEvent is a message from an enumerator to a reader: exactly one of Splits,

@@ -39,6 +39,11 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 		if err := t.sourceWatermark(now); err != nil {
 			return worked, err
 		}
+	} else if wm, advanced := t.source.Released(); advanced {
+		// If this waited for the subtask's own interval, event time would trail by two intervals instead of one.
+		if err := t.eventTime(wm, t.idleNext); err != nil {
+			return worked, err
+		}
 	}
 	// The watermark may have begun an advance, which must continue without a wait.
 	ranEmpty := st == connector.Nothing || st == connector.Held

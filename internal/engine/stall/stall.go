@@ -136,11 +136,11 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	case h.AwaitsRedelivery:
 		s.Cause = source + " waits for its queue to repeat the messages of the previous run (RedeliveryDelay); this ends by itself"
 	case h.AwaitsDiscovery:
-		s.Cause = source + " waits for a discovery of new splits to finish (AwaitDiscovery); check that discovery succeeds and that its interval is short"
+		s.Cause = source + " waits for a discovery of new splits to finish; check that discovery succeeds and that its interval is short"
 	case h.Watermark > watermark:
 		s.Source, s.Cause = "", "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
 	case h.AwaitsInput:
-		s.Cause = source + " waits for its next file (file.HoldEventTime); add Idle to the watermark strategy to limit that"
+		s.Cause = source + " has nothing to read, and waits for its next file or partition; add Idle or FollowWallClock to the watermark strategy to limit that"
 	case h.source.ReplacesEventTime():
 		s.Cause = fmt.Sprintf("subtask %d of %s has %s; if the subtask gets no records, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
 			h.subtask, source, describeWatermark(h.Watermark))

@@ -40,7 +40,7 @@ func newTimeRoutes(plan *graph.Plan) timeRoutes {
 				Parallelism: s.Parallelism,
 				Bound:       head.OutOfOrderness.Milliseconds(),
 				HidesBound:  head.EventTime == graph.MakesWatermarks && head.OutOfOrderness == 0,
-				SharesTime:  head.AwaitsDiscovery && !head.ReplacesEventTime(),
+				SharesTime:  head.EventTime == graph.MakesWatermarks && !head.ReplacesEventTime(),
 				InputDelay:  t.inputDelay(s),
 				Assigns:     head.ReplacesEventTime(),
 				Derived:     len(routes) > 0,

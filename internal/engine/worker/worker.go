@@ -101,7 +101,7 @@ func New(c Config) (*Worker, error) {
 	}
 	c.LocalCopy.BeginAttempt()
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
-	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
+	w.packer, w.feedsEventTime = newPacker(&c), c.Plan.NeededTimeOrigins()
 	w.restores = newRestoreLimit()
 	w.reader = newRestoreReader(&c)
 	w.lists.Incremental = c.Checkpoint.Incremental && c.Checkpoint.Enabled()
@@ -114,11 +114,6 @@ func New(c Config) (*Worker, error) {
 		w.stages[s.ID] = s
 		for _, n := range s.Nodes {
 			w.limits[n.ID] = stage.NewLimit(n, c.Now)
-			if n.EventTime == graph.UsesEventTime {
-				for _, origin := range n.TimeOrigins() {
-					w.feedsEventTime[origin] = true
-				}
-			}
 		}
 	}
 	if err := w.openDisk(); err != nil {

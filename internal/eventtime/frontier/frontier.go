@@ -2,12 +2,10 @@
 // subtasks and its enumerator.
 //
 // A split that is discovered while the job runs may hold records that are behind
-// the event time of the other splits. The frontier serves three purposes:
+// the event time of the other splits. The frontier serves two purposes:
 //
-//   - [Frontier.Emitted] is the event time that consumers have seen, against which
-//     the first records of a new split are compared.
-//   - [Frontier.Released] is an event time that no undiscovered split can undercut,
-//     for sources that await discovery.
+//   - [Frontier.Released] is the watermark of the source, which no unassigned or
+//     undiscovered split can undercut.
 //   - [Frontier.QuietAt] is the wall-clock time at which a source without splits was
 //     known to have nothing to read.
 //
@@ -41,9 +39,7 @@ type Report struct {
 	// Lowest is the minimum over the subtask's active splits. It falls when a split
 	// is added. For an idle subtask it is the maximum over its idle splits.
 	Lowest int64
-	// Emitted is the watermark that the subtask has passed on.
-	Emitted int64
-	Idle    bool
+	Idle   bool
 	// Seq is the number of the last enumerator event that the report reflects.
 	Seq int64
 	// Wait is why the subtask has no splits. A subtask that follows the others reports Idle.
@@ -64,6 +60,9 @@ type member struct {
 	left          bool
 	// caughtUp is true once the subtask has called Frontier.BacklogRead.
 	caughtUp bool
+	// wake is the argument of Join, and known is what the subtask has last learned or been woken for.
+	wake  func()
+	known release
 }
 
 // unreported returns a watermark that precedes the splits in the events that the subtask has yet to report.
@@ -82,7 +81,7 @@ func (m *member) unreported() int64 {
 type Frontier struct {
 	mu      sync.Mutex
 	members []member
-	// wanted is true if the subtasks use Released or QuietAt.
+	// wanted is true if the source makes watermarks.
 	wanted bool
 	// started is true once the enumerator has had the chance to call Discovers.
 	started, discovers bool
@@ -91,8 +90,8 @@ type Frontier struct {
 
 	// reached is the highest value that the minimum over all splits has had, and
 	// bound is the value that reached had at the beginning of the last finished round.
-	reached, bound    int64
-	released, emitted int64
+	reached, bound int64
+	released       int64
 	// hold and holdComplete are the arguments of Order.Hold. sending is that of Order.Assign during the call, or none.
 	hold, sending int64
 	holdComplete  bool
@@ -100,6 +99,7 @@ type Frontier struct {
 	// the last finished round.
 	idleSince, discoveredAt time.Time
 	last                    lastRound
+	announcer               announcer
 
 	// wait is the argument of SendWaiting during the call, and followed is true from the first call.
 	wait     Wait
@@ -113,25 +113,27 @@ type Frontier struct {
 func New(parallelism int) *Frontier {
 	f := &Frontier{members: make([]member, parallelism), hold: unlimited, sending: none, last: lastRound{due: make(chan struct{})}}
 	for i := range f.members {
-		f.Join(i, false)
+		f.Join(i, false, nil)
 	}
 	return f
 }
 
 // Join registers a subtask before it runs. A subtask that replaces a failed one
 // reads its records again, so the event time of the source starts over. wanted
-// is true if the subtask uses Released or QuietAt.
-func (f *Frontier) Join(subtask int, wanted bool) {
+// is true if the source makes watermarks. wake, which may be nil and must not block,
+// is called when the result of Released has changed.
+func (f *Frontier) Join(subtask int, wanted bool, wake func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := &f.members[subtask]
-	m.Report, m.left = Report{Lowest: none, Emitted: none, Floor: none, Seq: m.sent}, false
+	m.Report, m.left = Report{Lowest: none, Floor: none, Seq: m.sent}, false
+	m.wake, m.known = wake, release{watermark: none}
 	f.wanted = wanted
 	f.epoch++
 	f.reached = none
 	f.bound = none
 	f.released = none
-	f.emitted = none
+	f.announcer.watermark.Store(none)
 	f.idleSince, f.discoveredAt = time.Time{}, time.Time{}
 }
 
@@ -161,26 +163,31 @@ func (f *Frontier) Report(subtask int, r Report) {
 	m := &f.members[subtask]
 	r.Seq = max(r.Seq, m.Seq)
 	m.Report = r
-	f.update()
+	f.recompute()
+	m.known = f.release() // The subtask calls Released next.
+	f.announce()
 }
 
 func (f *Frontier) update() {
-	lowest, emitted := int64(unlimited), int64(unlimited)
-	idleLowest, idleEmitted := int64(none), int64(none)
+	f.recompute()
+	f.announce()
+}
+
+func (f *Frontier) recompute() {
+	lowest, idleLowest := int64(unlimited), int64(none)
 	active, waiting := false, f.hold
 	for i, m := range f.members {
 		waiting = min(waiting, m.unreported())
 		switch {
 		case m.left:
 		case m.Idle:
-			idleLowest, idleEmitted = max(idleLowest, m.Lowest), max(idleEmitted, m.Emitted)
+			idleLowest = max(idleLowest, m.Lowest)
 		default:
 			active = true
 			if m.HasRead {
 				f.lastReader = i
 			}
 			lowest = min(lowest, m.Lowest)
-			emitted = min(emitted, m.Emitted)
 		}
 	}
 	switch {
@@ -190,9 +197,8 @@ func (f *Frontier) update() {
 		f.idleSince = time.Now()
 		fallthrough
 	default:
-		lowest, emitted = max(idleLowest, f.reached), idleEmitted
+		lowest = max(idleLowest, f.reached)
 	}
-	f.emitted = max(f.emitted, emitted)
 	if !f.started {
 		return
 	}
@@ -214,19 +220,13 @@ func (f *Frontier) inFlight() bool {
 	return false
 }
 
-// Emitted returns the event time that consumers of the source have been sent.
-func (f *Frontier) Emitted() int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.emitted
-}
-
 // Released returns the watermark that every subtask may emit. limited is true if
 // the last discovery, and not a split, keeps it from being higher. idle is true if
 // all subtasks are idle and nothing remains to be released.
-func (f *Frontier) Released() (watermark int64, limited, idle bool) {
+func (f *Frontier) Released(subtask int) (watermark int64, limited, idle bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.members[subtask].known = f.release()
 	return f.releasedLocked()
 }
 

@@ -11,7 +11,7 @@ func discovering(subtasks int) *Frontier {
 
 func wantReleased(t *testing.T, f *Frontier, want int64) {
 	t.Helper()
-	if got, _, _ := f.Released(); got != want {
+	if got, _, _ := f.Released(0); got != want {
 		t.Fatalf("released %d, want %d", got, want)
 	}
 }
@@ -24,7 +24,7 @@ func TestReleasesWhatWasReachedBeforeTheLastDiscovery(t *testing.T) {
 	f.Report(0, Report{Lowest: 30})
 	wantReleased(t, f, none)
 	f.Done(round)
-	if wm, limited, idle := f.Released(); wm != 10 || !limited || idle {
+	if wm, limited, idle := f.Released(0); wm != 10 || !limited || idle {
 		t.Fatalf("released %d, limited %t, idle %t; want 10, limited by discovery", wm, limited, idle)
 	}
 	f.Done(f.Begin())
@@ -49,11 +49,11 @@ func TestIdleOnlyWhenEverythingIsReleased(t *testing.T) {
 	f := discovering(1)
 	f.Report(0, Report{Lowest: 5})
 	f.Report(0, Report{Lowest: 3, Idle: true}) // Its last split was behind the one before.
-	if _, _, idle := f.Released(); idle {
+	if _, _, idle := f.Released(0); idle {
 		t.Fatal("idle before the last watermark was released")
 	}
 	f.Done(f.Begin())
-	if wm, _, idle := f.Released(); wm != 5 || !idle {
+	if wm, _, idle := f.Released(0); wm != 5 || !idle {
 		t.Fatalf("released %d, idle %t; want 5 and idle", wm, idle)
 	}
 }
@@ -64,7 +64,7 @@ func TestRestartOfASubtaskResetsEventTime(t *testing.T) {
 	f.Done(f.Begin())
 	stale := f.Begin()
 	f.Send(0) // The failed subtask never reports it.
-	f.Join(0, true)
+	f.Join(0, true, nil)
 	f.Report(0, Report{Lowest: 50})
 	f.Done(stale)
 	wantReleased(t, f, none)
@@ -103,7 +103,7 @@ func TestOrderReleasesEventTimeWhileSplitsAreInFlight(t *testing.T) {
 	wantReleased(t, f, 20)
 	f.Report(1, Report{Lowest: 50, Seq: seq + 1, Idle: true})
 	f.Report(0, Report{Lowest: 100, Idle: true})
-	if wm, _, idle := f.Released(); wm != 30 || idle {
+	if wm, _, idle := f.Released(0); wm != 30 || idle {
 		t.Fatalf("released %d, idle %t; want 30 and not idle", wm, idle)
 	}
 	o.Hold(40, false) // Beyond the backlog, event time awaits discovery.

@@ -13,7 +13,7 @@ type Order struct {
 
 type orderKey struct{}
 
-// WithOrder extends the context of an enumerator whose source has watermark.Strategy.OrderFiles. first is Order.First.
+// WithOrder extends the context of an enumerator whose source makes watermarks. first is Order.First.
 func WithOrder(ctx context.Context, first func(records any, times []int64) int64) context.Context {
 	return context.WithValue(ctx, orderKey{}, &Order{FromContext(ctx), first})
 }

@@ -7,26 +7,26 @@ import (
 
 // Shared is the part of a [Frontier] that the subtasks of the source use.
 type Shared interface {
-	Join(subtask int, wanted bool)
+	Join(subtask int, wanted bool, wake func())
 	Leave(subtask int)
 	Report(subtask int, r Report)
-	Emitted() int64
-	Released() (watermark int64, limited, idle bool)
+	Announced() int64
+	Released(subtask int) (watermark int64, limited, idle bool)
 	QuietAt(d time.Duration) time.Time
 	Progress(subtask int) Progress
 }
 
 // View is what one subtask can learn from a Frontier at one moment.
 type View struct {
-	Emitted, Released int64
-	Limited, Idle     bool
+	Released      int64
+	Limited, Idle bool
 	// QuietAt is the beginning of the last finished discovery in ms since the epoch, and QuietFor is
 	// how long all subtasks had been idle by then. QuietAt is 0 unless they still are.
 	QuietAt  int64
 	QuietFor time.Duration
 	// Seq is the Seq of the subtask's last report.
 	Seq int64
-	// Progress is valid if Followed is true; see Frontier.Followed.
+	// Followed is the result of Frontier.Followed.
 	Followed bool     `json:",omitzero"`
 	Progress Progress `json:",omitzero"`
 }
@@ -35,19 +35,17 @@ type View struct {
 func (f *Frontier) Views() []View {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	v := View{Emitted: f.emitted}
+	var v View
 	v.Released, v.Limited, v.Idle = f.releasedLocked()
 	if !f.idleSince.IsZero() && !f.discoveredAt.IsZero() && !f.inFlight() {
 		v.QuietAt, v.QuietFor = f.discoveredAt.UnixMilli(), f.discoveredAt.Sub(f.idleSince)
 	}
-	if f.followed {
-		v.Followed = true
-		v.Progress = f.progressLocked()
-	}
+	v.Followed = f.followed
+	v.Progress = f.progressLocked()
 	views := make([]View, len(f.members))
 	for i, m := range f.members {
 		v.Seq = m.Seq
-		v.Progress.Relieved = f.followed && f.lastReader != i
+		v.Progress.Relieved = f.lastReader != i
 		views[i] = v
 	}
 	return views
@@ -64,7 +62,7 @@ type Change struct {
 func (f *Frontier) Apply(subtask int, c Change) {
 	switch {
 	case c.Join:
-		f.Join(subtask, c.Wanted)
+		f.Join(subtask, c.Wanted, nil)
 	case c.Report != nil:
 		f.Report(subtask, *c.Report)
 	case c.Leave:
@@ -82,6 +80,8 @@ type Replica struct {
 	mu     sync.Mutex
 	view   View
 	wanted bool
+	// wake is the argument of Join.
+	wake func()
 	// own is the subtask's last report, and sent is the last report that was forwarded.
 	own, sent Report
 	// waitingSince is the Seq of the first report with the current Wait.
@@ -90,15 +90,16 @@ type Replica struct {
 
 // NewReplica returns a replica. forward must not block, and must deliver the changes in order.
 func NewReplica(forward func(Change)) *Replica {
-	first := Report{Lowest: none, Emitted: none, Floor: none}
-	return &Replica{forward: forward, view: View{Emitted: none, Released: none}, own: first, sent: first}
+	first := Report{Lowest: none, Floor: none}
+	view := View{Released: none, Progress: Progress{Reached: none, Floor: none}}
+	return &Replica{forward: forward, view: view, own: first, sent: first}
 }
 
 // Join implements Shared.
-func (r *Replica) Join(_ int, wanted bool) {
+func (r *Replica) Join(_ int, wanted bool, wake func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.wanted = wanted
+	r.wanted, r.wake = wanted, wake
 	r.forward(Change{Join: true, Wanted: wanted})
 }
 
@@ -123,19 +124,13 @@ func (r *Replica) Report(_ int, report Report) {
 	}
 }
 
-// Wanted reports whether the subtask's watermark depends on the frontier. If it does not, only
-// warnings do, and Flush may be called rarely.
-func (r *Replica) Wanted() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.wanted
-}
-
-// Flush forwards the last report if it has not been forwarded. Call it periodically.
+// Flush forwards the last report if it has not been forwarded and other subtasks depend on it. Call it periodically.
 func (r *Replica) Flush() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.flushLocked()
+	if r.wanted {
+		r.flushLocked()
+	}
 }
 
 func (r *Replica) flushLocked() {
@@ -149,19 +144,23 @@ func (r *Replica) flushLocked() {
 func (r *Replica) Update(v View) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	isNew := v.Released != r.view.Released || v.Idle != r.view.Idle
+	if isNew && r.wake != nil {
+		r.wake() // The subtask takes the lock before it reads the view.
+	}
 	r.view = v
 	r.wanted = r.wanted || v.Followed
 }
 
-// Emitted implements Shared.
-func (r *Replica) Emitted() int64 {
+// Announced implements Shared.
+func (r *Replica) Announced() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.view.Emitted
+	return r.view.Released
 }
 
 // Released implements Shared.
-func (r *Replica) Released() (watermark int64, limited, idle bool) {
+func (r *Replica) Released(int) (watermark int64, limited, idle bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.view.Released, r.view.Limited, r.view.Idle && r.stillIdle()
@@ -181,9 +180,6 @@ func (r *Replica) QuietAt(d time.Duration) time.Time {
 func (r *Replica) Progress(int) Progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.view.Followed {
-		return Progress{Reached: none, Floor: none}
-	}
 	p := r.view.Progress
 	p.Quiet = p.Quiet && r.stillIdle() // The subtask must not fall idle because of an old view.
 	p.Relieved = p.Relieved && r.view.Seq >= r.waitingSince

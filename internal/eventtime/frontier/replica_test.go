@@ -12,7 +12,7 @@ func TestReplicaForwardsUrgentReportsAtOnce(t *testing.T) {
 			sent = append(sent, *c.Report)
 		}
 	})
-	r.Join(0, true)
+	r.Join(0, true, nil)
 	for i, c := range []struct {
 		report Report
 		urgent bool
@@ -35,15 +35,15 @@ func TestReplicaForwardsUrgentReportsAtOnce(t *testing.T) {
 func TestOldViewDoesNotMakeAnActiveSubtaskIdle(t *testing.T) {
 	f := discovering(1)
 	r := NewReplica(func(c Change) { f.Apply(0, c) })
-	r.Join(0, true)
+	r.Join(0, true, nil)
 	r.Report(0, Report{Lowest: 10, Idle: true})
 	f.Done(f.Begin())
 	r.Update(f.Views()[0])
-	if wm, _, idle := r.Released(); wm != 10 || !idle || r.QuietAt(0).IsZero() {
+	if wm, _, idle := r.Released(0); wm != 10 || !idle || r.QuietAt(0).IsZero() {
 		t.Fatalf("released %d, idle %t, quiet at %v", wm, idle, r.QuietAt(0))
 	}
 	r.Report(0, Report{Lowest: none, Seq: f.Send(0)})
-	if _, _, idle := r.Released(); idle || !r.QuietAt(0).IsZero() {
+	if _, _, idle := r.Released(0); idle || !r.QuietAt(0).IsZero() {
 		t.Errorf("with a new split: idle %t, quiet at %v", idle, r.QuietAt(0))
 	}
 }
@@ -82,8 +82,8 @@ func TestReplicasNeverRunAhead(t *testing.T) {
 				central.Done(central.Begin())
 			case 5:
 				replicas[i].Update(central.Views()[i])
-				got, _, _ := replicas[i].Released()
-				if limit, _, _ := direct.Released(); got > limit {
+				got, _, _ := replicas[i].Released(0)
+				if limit, _, _ := direct.Released(0); got > limit {
 					t.Fatalf("seed %d: a replica released %d, and the frontier %d", seed, got, limit)
 				}
 			}

@@ -7,8 +7,8 @@ import (
 
 // Wait is why a subtask has no splits. An enumerator attaches it to an event with [SendWaiting].
 //
-// A subtask without splits is normally idle, and a source whose subtasks are all idle is ignored. A subtask that waits
-// keeps the source active instead, but follows [Progress.Reached], so that it does not hold back the other subtasks.
+// A subtask without splits does not hold back the other subtasks. If none has a split, a source with Idle is idle at
+// once, unless a subtask waits. The same holds for a source without watermarks, whose status an assigner inherits.
 type Wait uint8
 
 const (

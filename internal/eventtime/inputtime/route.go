@@ -97,8 +97,7 @@ type edge struct {
 	stored int64
 	// origins is the number of origins whose watermarks the edge carries.
 	origins int
-	// sharesTime is true if each channel carries the watermarks of one subtask of an origin with SharesTime, and no
-	// others.
+	// sharesTime is the result of routesShareTime.
 	sharesTime bool
 	// highest is the highest watermark of its channels that have not ended. Combiner.recompute sets it.
 	highest int64
@@ -136,11 +135,28 @@ func (c *Combiner) Trailing(at int64) (millis int64) {
 	return millis
 }
 
+// routesShareTime reports whether one channel of an edge can deliver a watermark that stems from the records of another,
+// and all channels are certain to reach that watermark. The first needs an origin whose subtasks were not shuffled,
+// because notices cover a shuffle. The second needs SharesTime in every origin.
+func routesShareTime(routes []Route) (shares bool) {
+	for _, r := range routes {
+		switch {
+		case r.Replaced:
+		case !r.SharesTime:
+			return false
+		case !r.Shuffled:
+			shares = true
+		}
+	}
+	return shares
+}
+
 // computeLags sets the fields of the edges that follow from their routes and from the notices of the origins.
 func (c *Combiner) computeLags() {
 	for i := range c.edges {
 		e := &c.edges[i]
 		*e = edge{routes: e.routes, minLag: end, minDelay: end, stored: none}
+		e.sharesTime = routesShareTime(e.routes)
 		e.hidesBound = slices.ContainsFunc(e.routes, func(r Route) bool { return r.HidesBound })
 		for _, r := range e.routes {
 			if r.Replaced {
@@ -148,7 +164,6 @@ func (c *Combiner) computeLags() {
 			}
 			o := c.origin(r.ID)
 			e.origins++
-			e.sharesTime = e.origins == 1 && r.SharesTime && !r.Shuffled
 			e.stored = max(e.stored, earlier(o.stored, r.MaxDelay))
 			own := max(r.Bound, o.delay)
 			e.minLag = min(e.minLag, r.MinDelay+own)

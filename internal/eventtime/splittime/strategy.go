@@ -24,8 +24,6 @@ type Strategy struct {
 	// MaxAhead applies if LimitsAhead is true.
 	MaxAhead    int64
 	LimitsAhead bool
-	// OrderFiles is true if the strategy has that option.
-	OrderFiles bool
 }
 
 // limit is the latest timestamp that may move the watermark at the given wall

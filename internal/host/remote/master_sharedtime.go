@@ -18,8 +18,6 @@ import (
 const (
 	limitInterval = 20 * time.Millisecond
 	viewInterval  = 100 * time.Millisecond
-	// A frontier on which only warnings depend is exchanged this rarely.
-	unwantedViewInterval = 2 * time.Second
 )
 
 // alignmentChange is a call of alignment.Joiner or alignment.Member. If Group is not empty, it is Join.
@@ -133,7 +131,7 @@ func (s *sharedTime) run(ctx context.Context) {
 		for _, source := range s.sources {
 			source.sendLimits()
 			wanted := source.wanted || source.frontier.Followed()
-			if elapsed%unwantedViewInterval == 0 || (wanted && elapsed%viewInterval == 0) {
+			if wanted && elapsed%viewInterval == 0 {
 				source.sendViews()
 			}
 		}

@@ -39,7 +39,7 @@ func TestEventTimeAwaitsDiscovery(t *testing.T) {
 	f, in := newFixture(t), newFeed(1000).release(1)
 	in.hidden = 1
 	f.build(func(j *stream.Job) stream.Stream[record] {
-		s := stream.From(j, "in", in, inOrder().AwaitDiscovery())
+		s := stream.From(j, "in", in, inOrder())
 		return stream.Union(count(s), sum(s))
 	})
 	e := f.start()
@@ -63,7 +63,7 @@ func TestIdleSourceDoesNotHoldWindowsBack(t *testing.T) {
 	in := newFeed(1000).release(550)
 	quiet := newFeed(1000)
 	f.build(func(j *stream.Job) stream.Stream[record] {
-		return sum(stream.Union(read(j, "in", in), stream.From(j, "quiet", quiet, inOrder().AwaitDiscovery().Idle(10*time.Millisecond))))
+		return sum(stream.Union(read(j, "in", in), stream.From(j, "quiet", quiet, inOrder().Idle(10*time.Millisecond))))
 	})
 	f.start().awaitRows(sums, 5*keys)
 	f.wantRows(sums, sumsOf(500))

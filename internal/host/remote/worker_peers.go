@@ -41,10 +41,8 @@ func (p *peers) run(ctx context.Context) {
 	if p.frontier == nil {
 		return
 	}
-	for elapsed := viewInterval; backoff.Sleep(ctx, viewInterval); elapsed += viewInterval {
-		if p.frontier.Wanted() || elapsed%unwantedViewInterval == 0 {
-			p.frontier.Flush()
-		}
+	for backoff.Sleep(ctx, viewInterval) {
+		p.frontier.Flush()
 	}
 }
 

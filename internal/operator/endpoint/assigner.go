@@ -28,13 +28,8 @@ func (a *Assigner) Describe(n *graph.Node) error {
 	if n.Parallelism == 0 && len(n.Inputs) == 1 && n.Inputs[0].Partition == graph.Forward {
 		n.Parallelism = n.Inputs[0].From.Parallelism
 	}
-	switch {
-	case a.Strategy.Alignment().Group != "":
+	if a.Strategy.Alignment().Group != "" {
 		return errors.New("Align pauses splits, which only a source can do: remove it, or pass the strategy to stream.From") //nolint:staticcheck // Align is a name.
-	case newTracker(a.Strategy).Strategy().OrderFiles:
-		return errors.New("OrderFiles orders the splits of a source: remove it, or pass the strategy to stream.From")
-	case a.Strategy.AwaitsDiscovery():
-		return errors.New("AwaitDiscovery waits for new splits, which only a source has: remove it, or pass the strategy to stream.From")
 	}
 	return a.Strategy.Err()
 }

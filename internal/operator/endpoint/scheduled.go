@@ -26,7 +26,7 @@ func (o *sourceOp) checkTimeCaughtUp() {
 	o.timeCaughtUp = !o.splits.AwaitsConfirmation()
 	o.LeaveUserCode()
 	f := o.Context.Frontier.(*frontier.Frontier) // A scheduled run has one process, and so no replicas of the frontier.
-	if o.timeCaughtUp && (o.shared.awaitDiscovery || f.Followed()) {
+	if o.timeCaughtUp && (o.strategy.Generates() || f.Followed()) {
 		o.timeCaughtUp = f.BacklogRead(o.Context.Subtask) && !o.shared.handsOver()
 	}
 }

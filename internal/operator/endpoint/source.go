@@ -41,7 +41,6 @@ type sourceOp struct {
 	clock    pollClock
 	cost     stage.CallCost
 	shared   sharedTime
-	newSplit newSplits
 	load     sourceLoad
 	restored restoredTime
 	queue    sourceQueue
@@ -61,7 +60,7 @@ func (o *sourceOp) Join(c *stage.Context) {
 	}
 	o.load.begin(c, o.factory)
 	o.align.join(c, o.strategy.Alignment())
-	o.shared.join(c, o.strategy.AwaitsDiscovery(), o.strategy.WallClockLag())
+	o.shared.join(c, o.strategy)
 }
 
 func (o *sourceOp) Open(c *stage.Context) error {
@@ -73,10 +72,9 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	if c.PollLimit > 0 {
 		limit = min(limit, c.PollLimit)
 	}
-	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
+	o.clock = newPollClock(c.WatermarkInterval)
 	o.splits = newTracker(o.strategy)
 	o.restored.highest = watermark.None
-	o.newSplit.remedy = lateSplitRemedy(o.strategy.AwaitsDiscovery(), o.splits.Strategy().OrderFiles)
 	o.host = newConnectorContext(c)
 	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { //nolint:fatcontext // Open runs once.
 		v.DeclareQueue, v.AwaitBatch = o.declareQueue, o.hold.awaitBatch
@@ -138,7 +136,6 @@ func (o *sourceOp) addSplit(id string) {
 	o.causes.addSplit(o.Context)
 	o.splits.Add(id)
 	o.check.add(id)
-	o.newSplit.add(id, max(o.Context.Frontier.Emitted(), o.shared.emitted))
 }
 
 func (o *sourceOp) Event(e stage.SourceEvent) error {
@@ -178,7 +175,7 @@ func (o *sourceOp) Poll() (connector.Status, bool, error) {
 		o.shared.leave()
 		o.load.finish(o.Context)
 	}
-	return st, forward, err
+	return st, forward || o.shared.owesReport(), err
 }
 
 func (o *sourceOp) poll() (connector.Status, bool, error) {
@@ -218,9 +215,6 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 	if err := o.assignTimes(); err != nil || o.rest.Len() == 0 {
 		o.LeaveUserCode()
 		return st, o.finishSplits(), err
-	}
-	if id := o.reader.SplitID(); o.newSplit.watches(id) {
-		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted(), o.shared.emitted)
 	}
 	o.checkRestoredTime(o.reader.SplitID(), o.rest.Times)
 	checkTimeUnit(o.Context, &o.factory.strategy, o.rest.Times)
@@ -263,7 +257,6 @@ func (o *sourceOp) finishSplits() bool {
 	for _, id := range ids {
 		o.splits.Release(id)
 		o.check.finish(id)
-		o.newSplit.remove(id)
 		delete(o.restored.claimed, id)
 		delete(o.restored.resumed, id)
 		o.Context.Metrics.DropGauges(id)
@@ -283,7 +276,6 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	}
 	o.splits.Advance()
 	o.LeaveUserCode()
-	o.newSplit.warn(false)
 	if !o.warnedNoSplits && o.splits.Waiting() >= time.Minute {
 		o.warnedNoSplits = true
 		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
@@ -291,12 +283,28 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	o.ahead.publish(o.Context, o.splits)
 	o.warnIfStanding()
 	wm, idle := o.shared.advance(o.splits, o.timeLimit(reading))
-	// A subtask also gets new watermarks without a generator, as when it follows other subtasks or the clock.
-	o.progress.noteWatermark(o.Context, o.splits.Advanced() || wm > o.restored.highest)
+	o.noteWatermark(wm)
 	own, ownIdle := o.alignedTime()
 	o.align.report(now, own, wm, ownIdle)
 	o.checkTimeCaughtUp()
 	return wm, idle
+}
+
+// Released implements stage.Source.
+func (o *sourceOp) Released() (int64, bool) {
+	wm := o.Context.Frontier.Announced()
+	if wm <= o.shared.emitted {
+		return 0, false
+	}
+	o.shared.emitted = wm
+	o.noteWatermark(wm)
+	return wm, true
+}
+
+// noteWatermark is called before a watermark is passed on.
+func (o *sourceOp) noteWatermark(wm int64) {
+	// A subtask also gets new watermarks without a generator, as when it follows other subtasks or the clock.
+	o.progress.noteWatermark(o.Context, o.splits.Advanced() || wm > o.restored.highest)
 }
 
 func (o *sourceOp) Pending() bool { return o.rest.Len() > 0 }
@@ -324,7 +332,6 @@ func (o *sourceOp) CheckpointComplete(id int64) error {
 
 func (o *sourceOp) Close() error {
 	o.align.leave()
-	o.newSplit.warn(true)
 	if o.reader == nil {
 		return nil
 	}

@@ -201,7 +201,7 @@ func (o *sourceOp) warnIfStanding() {
 		return
 	}
 	r.checked = true
-	if !c.FeedsEventTime || o.splits.Len() == 0 || o.splits.Watermark() != watermark.None || c.Frontier.Emitted() != watermark.None {
+	if !c.FeedsEventTime || o.splits.Len() == 0 || o.splits.Watermark() != watermark.None || o.shared.emitted != watermark.None {
 		return
 	}
 	cause := cmp.Or(r.lost, "a split is new, has never had a record, or had a watermark ahead of the clock")

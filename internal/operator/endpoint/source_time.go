@@ -6,15 +6,18 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/watermark"
 )
 
-// sharedTime is a source subtask's side of the source's frontier.
+// sharedTime is a source subtask's side of the source's frontier. The subtask reports the event time of its own splits,
+// and passes on that of the whole source.
 type sharedTime struct {
 	ctx *stage.Context
-	// awaitDiscovery and wallLag are the options of the strategy that depend on discovery.
-	awaitDiscovery bool
-	wallLag        time.Duration
+	// generates is true if the strategy makes watermarks, and mayIdle if it has Idle.
+	generates, mayIdle bool
+	// wallLag is the argument of FollowWallClock, or 0.
+	wallLag time.Duration
 
 	// seq is the number of the last event from the enumerator.
 	seq      int64
@@ -28,69 +31,83 @@ type sharedTime struct {
 	withoutSplits
 }
 
-func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis int64) {
+func (s *sharedTime) join(c *stage.Context, strategy watermark.Strategy[erased.Opaque]) {
 	*s = sharedTime{
-		ctx: c, awaitDiscovery: awaitDiscovery, wallLag: time.Duration(wallLagMillis) * time.Millisecond,
+		ctx: c, generates: strategy.Generates(), mayIdle: strategy.IdleTimeout() > 0,
+		wallLag: time.Duration(strategy.WallClockLag()) * time.Millisecond,
 		emitted: watermark.None, reached: watermark.None,
 	}
 	s.floor = watermark.None
-	c.Frontier.Join(c.Subtask, awaitDiscovery || wallLagMillis > 0)
+	c.Frontier.Join(c.Subtask, s.generates, c.Wake)
 }
+
+// owesReport reports whether the event time of the source waits for the subtask to report an event of the enumerator.
+func (s *sharedTime) owesReport() bool { return s.generates && s.reported.Seq < s.seq }
 
 // advance reports the event time of the subtask's splits, and returns the event
 // time that the subtask passes on. A limit below watermark.End keeps the subtask active, at that watermark.
 func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, idle bool) {
 	s.shareQuietTime(splits)
-	f := s.ctx.Frontier
-	id, lowest, active := splits.Slowest()
-	wm, idle = splits.Watermark(), splits.Idle()
-	if splits.Len() > 0 { // A reader can also begin a split with its first record.
-		s.wait = frontier.NotWaiting
-	} else if idle {
-		lowest = max(lowest, splits.Finished())
-		if s.wait == frontier.NotWaiting {
-			wm = max(wm, lowest)
-		}
+	slowest, reads := s.report(splits, limit)
+
+	// Without watermarks there is nothing to share, and the status only matters to a later assigner.
+	wm, idle = watermark.None, splits.Idle()
+	if s.generates {
+		wm, slowest.AwaitsDiscovery, idle = s.sourceTime()
 	}
-	limited := limit < watermark.End
-	if limited {
-		lowest = min(lowest, limit)
-		wm = min(wm, limit)
-		active = true
-		idle = false
-	}
-	slowest := stage.SlowestSplit{ID: id, Watermark: lowest, AwaitsRedelivery: limited}
-	if !s.awaitDiscovery {
-		s.emitted = max(s.emitted, wm)
-	}
-	r := frontier.Report{Lowest: lowest, Emitted: s.emitted, Idle: !active, Seq: s.seq, Wait: s.wait, Floor: s.floor}
-	r.HasRead = s.hasRead
-	if r != s.reported {
-		s.reported = r
-		f.Report(s.ctx.Subtask, r)
-	}
-	if s.awaitDiscovery {
-		wm, slowest.AwaitsDiscovery, idle = f.Released()
-		if slowest.AwaitsDiscovery {
-			slowest.Watermark, active = wm, true
-		}
-	}
-	if idle && s.wallLag > 0 {
-		// No split is left whose watermark could follow the wall clock.
-		if at := f.QuietAt(s.wallLag); !at.IsZero() {
-			wm, idle = at.Add(-s.wallLag).UnixMilli()-1, false
-		}
-	}
-	if !limited {
+	if !slowest.AwaitsRedelivery {
 		wm, idle = s.follow(splits, wm, idle)
 	}
 	s.emitted = max(s.emitted, wm)
-	if s.wait == frontier.ForInput && !active && !idle {
-		slowest = stage.SlowestSplit{Watermark: s.emitted, AwaitsInput: true}
-		active = true
+
+	if reads {
+		publishSlowest(s.ctx.Metrics, slowest, true)
+	} else {
+		s.publishWait(slowest.AwaitsDiscovery, idle)
 	}
-	publishSlowest(s.ctx.Metrics, slowest, active)
 	return s.emitted, idle
+}
+
+// report passes the event time of the subtask's splits to the frontier. reads is false if none of them holds event time.
+func (s *sharedTime) report(splits *splittime.Tracker, limit int64) (slowest stage.SlowestSplit, reads bool) {
+	slowest.ID, slowest.Watermark, reads = splits.Slowest()
+	if splits.Len() > 0 { // A reader can also begin a split with its first record.
+		s.wait = frontier.NotWaiting
+	} else if splits.Idle() {
+		slowest.Watermark = max(slowest.Watermark, splits.Finished())
+	}
+	if limit < watermark.End {
+		slowest.Watermark = min(slowest.Watermark, limit)
+		slowest.AwaitsRedelivery = true
+		reads = true
+	}
+	r := frontier.Report{Lowest: slowest.Watermark, Idle: !reads, Seq: s.seq, Wait: s.wait, Floor: s.floor, HasRead: s.hasRead}
+	if r != s.reported {
+		s.reported = r
+		s.ctx.Frontier.Report(s.ctx.Subtask, r)
+	}
+	return slowest, reads
+}
+
+// sourceTime returns the event time of the whole source. awaitsDiscovery is true if no split keeps it from being higher.
+func (s *sharedTime) sourceTime() (wm int64, awaitsDiscovery, idle bool) {
+	wm, awaitsDiscovery, isQuiet := s.ctx.Frontier.Released(s.ctx.Subtask)
+	if isQuiet && s.wallLag > 0 {
+		// No split is left whose watermark could follow the wall clock.
+		if at := s.ctx.Frontier.QuietAt(s.wallLag); !at.IsZero() {
+			wm = max(wm, at.Add(-s.wallLag).UnixMilli()-1)
+		}
+	}
+	// Even a source without any split holds event time, because its first split may have old records.
+	return wm, awaitsDiscovery, isQuiet && s.mayIdle
+}
+
+// publishWait stores in the metrics why a subtask without an active split holds event time. It stores nothing while
+// another subtask reads, because the slowest split of that subtask is the better explanation.
+func (s *sharedTime) publishWait(awaitsDiscovery, idle bool) {
+	holds := !idle && s.ctx.Frontier.Progress(s.ctx.Subtask).Quiet
+	wait := stage.SlowestSplit{Watermark: s.emitted, AwaitsDiscovery: awaitsDiscovery, AwaitsInput: !awaitsDiscovery}
+	publishSlowest(s.ctx.Metrics, wait, holds)
 }
 
 // leave is called when the input of the subtask has ended.

@@ -76,8 +76,8 @@ func (o *sourceOp) endWait() {
 	*w = withoutSplits{floor: w.floor, switched: w.switched}
 }
 
-// shareQuietTime starts the idle timeout of a wait for input again when another subtask has read. If subtask 1 timed out
-// alone and then got the next file, subtask 0 would follow it, and could deliver the watermark before the file's records.
+// shareQuietTime starts the idle timeout of a wait for input again when another subtask has read. The timeout is that of
+// the whole source, although a file reaches only one subtask.
 func (s *sharedTime) shareQuietTime(splits *splittime.Tracker) {
 	if s.quietSince == 0 || splits.Strategy().Idle == 0 || splits.Len() > 0 || !splits.Idle() {
 		return
@@ -90,9 +90,10 @@ func (s *sharedTime) shareQuietTime(splits *splittime.Tracker) {
 	}
 }
 
-// follow returns the event time of a subtask that may be waiting. wm and idle are what its splits give.
+// follow returns the event time of a subtask that may be waiting. wm and idle are those of the source.
 func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int64, bool) {
-	if s.wait == frontier.NotWaiting && !s.switched {
+	feedsAssigner := s.ctx.TimeOrigin().FeedsAssigner
+	if s.wait == frontier.NotWaiting && !s.switched && !feedsAssigner {
 		return wm, idle
 	}
 	p := s.ctx.Frontier.Progress(s.ctx.Subtask)
@@ -102,20 +103,17 @@ func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int
 	}
 	switch s.wait {
 	case frontier.NotWaiting:
-		return wm, idle
+		// The assigner of a subtask without records would hold back those of the subtasks that read.
+		isSpare := feedsAssigner && splits.Idle() && p.Relieved
+		return wm, idle || isSpare
 	case frontier.ForAssignment:
 		s.giveUpIfLeftOut(splits, p)
 		return wm, idle
 	}
 	yields := s.yields(p)
-	// During a handover, later operators may still take the new reader for idle, so its watermark must not arrive here first.
-	handingOver := !yields && !s.relievedAt.IsZero()
-	if !s.awaitDiscovery && !handingOver {
-		wm = max(wm, p.Reached)
-	}
-	// The remaining splits of a source can also be idle. The switch is then not imminent.
-	remainderIsIdle := s.wait == frontier.ForSwitch && p.Assigned && p.Quiet
 	s.yielded = s.yielded || yields
+	// The remaining splits of a source can also be idle. The switch is then not imminent.
+	remainderIsIdle := s.wait == frontier.ForSwitch && p.Assigned && p.Quiet && idle
 	return wm, yields || remainderIsIdle
 }
 

@@ -18,7 +18,6 @@ import (
 // describeStrategy enters a strategy into its node. bounded is true if the input of the node ends.
 func describeStrategy(n *graph.Node, s watermark.Strategy[erased.Opaque], bounded bool) {
 	n.AssignsTimestamps, n.OutOfOrderness = s.AssignsTimestamps(), s.OutOfOrderness()
-	n.AwaitsDiscovery = s.AwaitsDiscovery()
 	tracked := newTracker(s).Strategy()
 	n.StrategyID = tracked.Identity
 	if tracked.LimitsAhead {

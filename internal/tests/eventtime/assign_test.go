@@ -274,7 +274,6 @@ func TestMistakesWithAnAssigner(t *testing.T) {
 		{noWatermarks, inOrder, ""},
 		{untimed, inOrder, ""},
 		{noWatermarks, inOrder.Align("group", time.Second), `operator "time": Align pauses splits`},
-		{noWatermarks, inOrder.AwaitDiscovery(), `operator "time": AwaitDiscovery waits for new splits`},
 		{noWatermarks, inOrder.Idle(0), "idle timeout 0s"},
 		{inOrder, untimed, `give operator "time" a strategy`},
 		{inOrder, noWatermarks, `the strategy of operator "time" makes no watermarks`},

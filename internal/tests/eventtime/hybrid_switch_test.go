@@ -20,7 +20,7 @@ import (
 
 func TestJoinAcrossTheSwitchOfAHybridSource(t *testing.T) {
 	t.Parallel()
-	strategies := []watermark.Strategy[int64]{inOrder, inOrder.OrderFiles(), inOrder.Align("all", time.Minute)}
+	strategies := []watermark.Strategy[int64]{inOrder, inOrder.Align("all", time.Minute)}
 	for _, strategy := range strategies {
 		for _, parallelism := range []int{1, 3} {
 			t.Run(fmt.Sprint(strategy, "/", parallelism), func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestHybridSourceAwaitsAllPartitionsAfterItsSwitch(t *testing.T) {
 
 func TestEventTimeReachesTheEndOfTheArchive(t *testing.T) {
 	t.Parallel()
-	for _, strategy := range []watermark.Strategy[int64]{inOrder, inOrder.OrderFiles()} {
+	for _, strategy := range []watermark.Strategy[int64]{inOrder, inOrder.Idle(time.Hour)} {
 		t.Run(strategy.String(), func(t *testing.T) {
 			f := newFixture(t, 1)
 			archive := f.export(f.export(f.TempDir(), 1, 2), 3, 4)

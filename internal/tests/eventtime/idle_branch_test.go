@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -48,16 +47,16 @@ func TestScheduledRunsBesideAQuietJoin(t *testing.T) {
 }
 
 // A refund of the third run gives a result for a return of the first. By default the join holds event time for it, and
-// the second run warns. With the option, the result is late unless the join's sources have HoldEventTime.
+// the second run warns. With the option, the result is late if the join's sources have Idle.
 func TestScheduledRunsOvertakeAQuietJoinOnlyOnRequest(t *testing.T) {
 	for _, c := range []struct {
 		overtakes, holds, warns bool
 		late                    int64
 	}{{warns: true}, {overtakes: true, late: 1}, {holds: true}, {overtakes: true, holds: true}} {
 		inVirtualTime(t, func(f *fixture) {
-			var opts []file.Option
+			strategy := soonIdle
 			if c.holds {
-				opts = append(opts, file.HoldEventTime())
+				strategy = inOrder
 			}
 			var log logText
 			run := []runner.Option{log.option()}
@@ -66,8 +65,8 @@ func TestScheduledRunsOvertakeAQuietJoinOnlyOnRequest(t *testing.T) {
 			}
 			sales, returns, refunds := f.TempDir(), f.export(f.TempDir(), 3599), f.export(f.TempDir(), 3598)
 			build := func(j *stream.Job) stream.Stream[int64] {
-				a := stream.KeyBy(stream.From(j, "returns", watched(returns, opts...), inOrder), oneKey)
-				b := stream.KeyBy(stream.From(j, "refunds", watched(refunds, opts...), inOrder), oneKey)
+				a := stream.KeyBy(stream.From(j, "returns", watched(returns), strategy), oneKey)
+				b := stream.KeyBy(stream.From(j, "refunds", watched(refunds), strategy), oneKey)
 				first := func(a, _ int64) int64 { return a }
 				refunded := stream.IntervalJoin(stream.Connect(a, b), "refunded", 0, 24*time.Hour, first, stream.KeepFirstTime())
 				return minutes(stream.Union(stream.From(j, "sales", watched(sales), inOrder), refunded))
@@ -116,7 +115,7 @@ func TestScheduledRunsKeepTheResultsOfAnOuterJoin(t *testing.T) {
 func (f *fixture) resumeAfterAPause(build func(stream.Stream[int64]) stream.Stream[int64], opts ...runner.Option) int64 {
 	dir := f.export(f.TempDir(), span(0, 60)...)
 	h := f.start(2, func(j *stream.Job) stream.Stream[int64] {
-		return build(stream.From(j, "in", watched(dir, file.HoldEventTime()), inOrder.Idle(5*time.Second)))
+		return build(stream.From(j, "in", watched(dir), inOrder.Idle(5*time.Second)))
 	}, opts...)
 	pass(20*time.Second + time.Second/2)
 	for minute := int64(1); minute <= 30; minute++ {

@@ -25,6 +25,9 @@ func inVirtualTime(t *testing.T, test func(*fixture)) {
 	})
 }
 
+// soonIdle makes a watched folder idle at its first scan without a file.
+var soonIdle = inOrder.Idle(time.Millisecond)
+
 // pass lets virtual time pass.
 func pass(d time.Duration) {
 	<-time.After(d)

@@ -23,7 +23,7 @@ func TestChainedJoinsRecoverFromQuietMoments(t *testing.T) {
 		dir := f.export(f.TempDir(), span(0, 1200)...)
 		h := f.start(2, func(j *stream.Job) stream.Stream[int64] {
 			from := func(id string, earlier int64) stream.Stream[int64] {
-				return about(stream.From(j, id, watched(dir, file.HoldEventTime()), inOrder.Idle(4*time.Second)), earlier)
+				return about(stream.From(j, id, watched(dir), inOrder.Idle(4*time.Second)), earlier)
 			}
 			paid := pairs(from("orders", 0), from("payments", 600), "paid", 15*time.Minute, stream.KeepFirstTime())
 			return pairs(paid, from("shipments", 900), "shipped", time.Hour)
@@ -67,7 +67,7 @@ func TestDelaysCountBetweenScheduledRuns(t *testing.T) {
 			inVirtualTime(t, func(f *fixture) {
 				dir := f.TempDir()
 				build := func(j *stream.Job) stream.Stream[int64] {
-					all := stream.From(j, "events", watched(dir), inOrder.OrderFiles())
+					all := stream.From(j, "events", watched(dir), inOrder)
 					return pairs(delayed(all), all, "shipped", time.Hour)
 				}
 				var late int64
@@ -82,13 +82,13 @@ func TestDelaysCountBetweenScheduledRuns(t *testing.T) {
 	}
 }
 
-func TestWatchedFolderHoldsEventTimeOnRequest(t *testing.T) {
-	for _, strategy := range []watermark.Strategy[int64]{inOrder.OrderFiles(), inOrder, inOrder.Idle(time.Hour)} {
+func TestWatchedFolderHoldsEventTime(t *testing.T) {
+	for _, strategy := range []watermark.Strategy[int64]{inOrder, inOrder.Idle(time.Hour)} {
 		inVirtualTime(t, func(f *fixture) {
 			orders, payments := f.export(f.TempDir(), span(0, 7200)...), f.export(f.TempDir(), span(0, 3600)...)
 			build := func(j *stream.Job) stream.Stream[int64] {
-				return minutes(pairs(stream.From(j, "orders", watched(orders, file.HoldEventTime()), strategy),
-					stream.From(j, "payments", watched(payments, file.HoldEventTime()), strategy), "paid", time.Minute))
+				return minutes(pairs(stream.From(j, "orders", watched(orders), strategy),
+					stream.From(j, "payments", watched(payments), strategy), "paid", time.Minute))
 			}
 			f.wantCount(59, f.scheduledRun(2, build))
 			f.wantCount(59, f.scheduledRun(16, build))
@@ -103,7 +103,7 @@ func TestIdleEndsTheHoldOfAFolder(t *testing.T) {
 		ahead, quiet := f.export(f.TempDir(), span(0, 600)...), f.export(f.TempDir(), span(0, 120)...)
 		build := func(j *stream.Job) stream.Stream[int64] {
 			return minutes(stream.Union(stream.From(j, "ahead", watched(ahead), inOrder),
-				stream.From(j, "quiet", watched(quiet, file.HoldEventTime()), inOrder.Idle(time.Hour))))
+				stream.From(j, "quiet", watched(quiet), inOrder.Idle(time.Hour))))
 		}
 		for _, windows := range []int{1, 1, 9} {
 			f.wantCount(windows, f.scheduledRun(2, build))
@@ -116,7 +116,7 @@ func TestHoldingFolderDoesNotStallAnAssigner(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		ahead, dir := f.export(f.TempDir(), 9000), f.TempDir()
 		build := func(j *stream.Job) stream.Stream[int64] {
-			timed := stream.AssignEventTime(stream.From(j, "held", watched(dir, file.HoldEventTime())), "time", inOrder)
+			timed := stream.AssignEventTime(stream.From(j, "held", watched(dir)), "time", inOrder)
 			return minutes(stream.Union(timed, stream.From(j, "ahead", watched(ahead), inOrder)))
 		}
 		h := f.start(4, build)
@@ -131,12 +131,12 @@ func TestHoldingFolderDoesNotStallAnAssigner(t *testing.T) {
 	})
 }
 
-// With OrderFiles, the event time of the last file waits for the next scan.
+// The event time of the last file waits for the next scan.
 func TestRestoreKeepsTheEventTimeOfFinishedFiles(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		dir := f.export(f.TempDir(), span(0, 3600)...)
 		build := func(j *stream.Job) stream.Stream[int64] {
-			return minutes(stream.From(j, "events", files(dir, file.Watch(time.Minute)), inOrder.OrderFiles()))
+			return minutes(stream.From(j, "events", files(dir, file.Watch(time.Minute)), inOrder))
 		}
 		h := f.start(2, build)
 		pass(time.Second)
@@ -183,7 +183,7 @@ func TestGoldenEventTimeWithoutSplits(t *testing.T) {
 		rows := collect.New[connector.Upsert[int64, int64]]()
 		build := func(j *stream.Job) stream.Stream[int64] {
 			chain := hybrid.Then(hybrid.New(files(empty)), files(dir, file.Watch(time.Minute)))
-			all := stream.From(j, "events", chain, inOrder.OrderFiles())
+			all := stream.From(j, "events", chain, inOrder)
 			earlier := stream.AssignEventTime(about(all, 600), "earlier", inOrder)
 			return publish(stream.Union(all, earlier), stream.From(j, "bounded", files(empty), inOrder), rows)
 		}

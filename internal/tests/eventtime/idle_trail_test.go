@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -21,8 +20,8 @@ func TestAssignerBehindWindowsCountsAgainAfterAPause(t *testing.T) {
 			inVirtualTime(t, func(f *fixture) {
 				a, b := f.export(f.TempDir(), 59, 90), f.export(f.TempDir(), 90)
 				build := func(j *stream.Job) stream.Stream[int64] {
-					first := stream.From(j, "a", watched(a, file.HoldEventTime()), inOrder.Idle(time.Minute))
-					second := stream.From(j, "b", watched(b, file.HoldEventTime()), inOrder)
+					first := stream.From(j, "a", watched(a), inOrder.Idle(time.Minute))
+					second := stream.From(j, "b", watched(b), inOrder)
 					last := stream.AggregateAll(first, "last", window.Tumbling(time.Minute), agg.Max(same),
 						func(_ window.Span, n int64) int64 { return n })
 					timed := stream.AssignEventTime(last, "time", watermark.Monotonous[int64](nil))
@@ -52,7 +51,7 @@ func TestSubtasksOfAHoldingFolderFallIdleTogether(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		dir := f.TempDir()
 		h := f.start(4, func(j *stream.Job) stream.Stream[int64] {
-			return minutes(stream.From(j, "held", watched(dir, file.HoldEventTime()), inOrder.Idle(5*time.Second)))
+			return minutes(stream.From(j, "held", watched(dir), inOrder.Idle(5*time.Second)))
 		})
 		const exports = 60
 		for i := range int64(exports) {
@@ -68,8 +67,8 @@ func TestOuterJoinLosesNoResultWhenInputsPauseAtDifferentTimes(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		a, b := f.export(f.TempDir(), span(0, 1000)...), f.export(f.TempDir(), 1100)
 		h := f.start(2, func(j *stream.Job) stream.Stream[int64] {
-			orders := stream.From(j, "a", watched(a, file.HoldEventTime()), inOrder.Idle(time.Minute))
-			other := stream.From(j, "b", watched(b, file.HoldEventTime()), inOrder.Idle(time.Minute))
+			orders := stream.From(j, "a", watched(a), inOrder.Idle(time.Minute))
+			other := stream.From(j, "b", watched(b), inOrder.Idle(time.Minute))
 			both := stream.Connect(stream.KeyBy(orders, same), stream.KeyBy(about(orders, 9000), same))
 			order := func(a int64, _ *int64) int64 { return a }
 			unpaid := stream.LeftIntervalJoin(both, "unpaid", 0, 15*time.Minute, order, stream.KeepFirstTime())
@@ -87,7 +86,7 @@ func TestAssignerThatWasIgnoredBeforeAPauseHoldsNothingAfterIt(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		dir := f.TempDir()
 		h := f.start(1, func(j *stream.Job) stream.Stream[int64] {
-			all := stream.From(j, "all", watched(dir, file.HoldEventTime()), inOrder.Idle(time.Minute))
+			all := stream.From(j, "all", watched(dir), inOrder.Idle(time.Minute))
 			rare := stream.Filter(all, func(n int64) bool { return n == 0 })
 			return minutes(stream.Union(all, stream.AssignEventTime(rare, "time", inOrder.Idle(20*time.Second))))
 		})

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -61,7 +60,7 @@ func TestWarningNamesAnIdleFolder(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		ahead, quiet := f.export(f.TempDir(), 100), f.export(f.TempDir(), 10)
 		build := func(j *stream.Job) stream.Stream[int64] {
-			return stream.Union(stream.From(j, "ahead", watched(ahead, file.HoldEventTime()), inOrder),
+			return stream.Union(stream.From(j, "ahead", watched(ahead), inOrder),
 				stream.From(j, "quiet", watched(quiet), inOrder))
 		}
 		f.wantCause(build, func() { f.export(quiet, 50) }, `event time moved on while source \"quiet\"`)

@@ -20,7 +20,7 @@
 //     -takeovers times and stopped, and the roles swap each time. The test logs how soon the standby commits new
 //     output.
 //   - Event time. A job with an idle timeout receives records on all partitions. The job is paused for longer than
-//     the timeout, its broker restarts, or a partition is added (with AwaitDiscovery). Every window must match an
+//     the timeout, its broker restarts, or a partition is added. Every window must match an
 //     undisturbed run.
 //   - A shared pool. With -pooled, the job connects through PgBouncer, and two other clients must see no error and no
 //     changed setting.

@@ -58,7 +58,7 @@ func TestEventTimeSurvivesFaults(t *testing.T) {
 		r.conclude()
 	})
 	t.Run("added partition", func(t *testing.T) {
-		r := newTimedRun(t, "-idle", idleTimeout.String(), "-await-discovery")
+		r := newTimedRun(t, "-idle", idleTimeout.String())
 		r.feedFor(time.Second)
 		r.addPartition()
 		r.feedFor(outage) // It exceeds the default interval of discovery.

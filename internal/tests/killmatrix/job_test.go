@@ -101,9 +101,8 @@ type job struct {
 	atLeastOnce bool
 	// fail, once set, fails the running attempt.
 	fail atomic.Bool
-	// idle and awaitDiscovery are options of the watermark strategy.
-	idle           time.Duration
-	awaitDiscovery bool
+	// idle is an option of the watermark strategy.
+	idle time.Duration
 	// disconnected gives each output its own source, so that the job consists of two pipelines.
 	disconnected bool
 	// allState passes the readings through every kind of state before they are numbered.
@@ -127,7 +126,6 @@ func (j *job) define(f *flag.FlagSet) {
 	f.BoolVar(&j.latest, "latest", false, "start at the end of the input")
 	f.BoolVar(&j.atLeastOnce, "at-least-once", false, "deliver at least once")
 	f.DurationVar(&j.idle, "idle", 0, "idle timeout of partitions, 0 for none")
-	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
 	f.BoolVar(&j.disconnected, "disconnected", false, "read the input once for each output")
 	f.BoolVar(&j.allState, "all-state", false, "use timers and list, union and broadcast state")
 	f.BoolVar(&j.spills, "spills", false, "add a map and a list that are large enough to spill")
@@ -147,9 +145,6 @@ func (j *job) build(s *stream.Job) {
 	times := watermark.Bounded(disorder, reading.time)
 	if j.idle > 0 {
 		times = times.Idle(j.idle)
-	}
-	if j.awaitDiscovery {
-		times = times.AwaitDiscovery()
 	}
 	read := func(id string) stream.Keyed[int64, reading] {
 		if j.sink == jetStream || j.sink == jetStreamCluster {

@@ -81,8 +81,8 @@ func TestTopicThatIsAddedAtARestore(t *testing.T) {
 		broker.CreateTopic(topic, 1)
 		broker.Produce(topic, topic)
 	}
-	// With AwaitDiscovery, a discovery takes much longer than reading a restored split.
-	times := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) }).AwaitDiscovery()
+	// A discovery takes much longer than reading a restored split.
+	times := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) })
 	var read atomic.Int64
 	start := func(added ...string) (stop func()) {
 		_, stop = startIn(t, dir, log, func(j *stream.Job) {

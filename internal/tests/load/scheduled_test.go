@@ -216,7 +216,7 @@ func TestScheduledRunsGiveTheOutputOfOneJob(t *testing.T) {
 	for name, read := range map[string]func(*series, *stream.Job) numbers{
 		"kafka": func(s *series, j *stream.Job) numbers { return stream.From(j, "a", s.topic("a"), inSeconds) },
 		"awaited discovery": func(s *series, j *stream.Job) numbers {
-			return stream.From(j, "a", s.topic("a", kafka.DiscoverEvery(time.Hour)), inSeconds.AwaitDiscovery())
+			return stream.From(j, "a", s.topic("a", kafka.DiscoverEvery(time.Hour)), inSeconds)
 		},
 		"hybrid": func(s *series, j *stream.Job) numbers {
 			return stream.From(j, "a", hybrid.Then(hybrid.New(datagen.FromSlice([]int{})), s.topic("a")), inSeconds)

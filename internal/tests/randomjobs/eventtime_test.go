@@ -24,7 +24,7 @@ func (in *input) noteOvertaking() {
 		}
 	}
 	for _, s := range in.splits {
-		mayBeIdle := s.source.restless || s.source.has("Idle") && quiet(s)
+		mayBeIdle := s.source.has("Idle") && quiet(s)
 		if !mayBeIdle && !s.ignored {
 			continue
 		}
@@ -189,7 +189,7 @@ func (in *input) floor(s *source) floor {
 		return floor{watermark: watermark.End}
 	}
 	f := combine(mapped(s.splits, func(p *split) floor {
-		return floor{watermark: p.reached - in.disorder - 1, idle: p.asleep || s.restless && !s.has("FollowWallClock")}
+		return floor{watermark: p.reached - in.disorder - 1, idle: p.asleep}
 	}))
 	if s.assigned {
 		f.delay = in.disorder

@@ -12,11 +12,12 @@ import (
 	"github.com/weirstream/weir/connector/file"
 )
 
-// folder is a file system in memory. Each write adds a file to its directory "in".
+// folder is a file system in memory. Each write adds up to three files that overlap in time to its directory "in".
 type folder struct {
-	slow  *slowStart
-	mu    sync.Mutex
-	files fstest.MapFS
+	slow   *slowStart
+	mu     sync.Mutex
+	files  fstest.MapFS
+	writes int
 }
 
 func newFolder(slow *slowStart) *folder {
@@ -35,13 +36,17 @@ func (f *folder) Open(name string) (fs.File, error) {
 }
 
 func (f *folder) write(_ int, batch []record) {
-	var lines []byte
-	for _, v := range batch {
-		lines = fmt.Appendf(lines, `{"Key":%d,"At":%d,"Text":%q}`+"\n", v.Key, v.At, v.Text)
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.files[fmt.Sprintf("in/%04d.jsonl", len(f.files))] = &fstest.MapFile{Data: lines, ModTime: time.Now()}
+	f.writes++
+	parts := make([][]byte, min(1+f.writes%3, len(batch)))
+	for i, v := range batch {
+		part := len(parts) - 1 - i%len(parts) // The last path has the first record.
+		parts[part] = fmt.Appendf(parts[part], `{"Key":%d,"At":%d,"Text":%q}`+"\n", v.Key, v.At, v.Text)
+	}
+	for _, lines := range parts {
+		f.files[fmt.Sprintf("in/%04d.jsonl", len(f.files))] = &fstest.MapFile{Data: lines, ModTime: time.Now()}
+	}
 }
 
 // seal does nothing, because a source that does not watch the folder ends by itself.

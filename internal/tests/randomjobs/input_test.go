@@ -134,6 +134,9 @@ func (in *input) fill(s *split, until int64) {
 		add(at - in.random.Int64N(in.disorder+1))
 	}
 	add(until)
+	for i := 1; s.source.grows && i < maxPartitions; i++ { // Each partition must reach that time.
+		add(until)
+	}
 	in.moved = in.moved || until > s.reached
 	in.fed = true
 	s.progress = progress{until, time.Now()}

@@ -36,8 +36,9 @@ type sourceKind struct {
 	bounded bool
 	// archive is true if the first store has only the records from before the first start.
 	archive bool
-	// restless is true if the source is idle whenever it has nothing to read.
-	restless bool
+	// grows is true for a topic that spreads one split over more and more partitions. It has no timeouts, because the model
+	// would have to know which of the partitions were idle.
+	grows bool
 	// assigned is true if the strategy goes to AssignEventTime, which refuses the options that need splits.
 	assigned bool
 	open     opener
@@ -52,12 +53,9 @@ var sourceKinds = []sourceKind{
 	{name: "bounded topic", maxSplits: 3, bounded: true, open: openTopic(true)},
 	{name: "AssignEventTime", maxSplits: 1, assigned: true, open: openAssigned},
 	{name: "archive", maxSplits: 3, bounded: true, archive: true, open: openFolder()},
-	{name: "watched folder", maxSplits: 1, restless: true, open: openFolder(file.Watch(discoveryInterval))},
-	{name: "watched folder with one reader", maxSplits: 1, restless: true, open: openFolderInPathOrder},
-	{
-		name: "folder that holds event time", maxSplits: 1,
-		open: openFolder(file.Watch(discoveryInterval), file.HoldEventTime()),
-	},
+	{name: "watched folder", maxSplits: 1, open: openFolder(file.Watch(discoveryInterval))},
+	{name: "watched folder with one reader", maxSplits: 1, open: openFolderWithOneReader},
+	{name: "growing topic", maxSplits: 1, grows: true, open: openGrowingTopic},
 	{name: "archive, then topic", maxSplits: 4, archive: true, open: openArchiveThenTopic},
 	{name: "topic, then topic", maxSplits: 3, open: openTwoTopics(false)},
 	{name: "topic, then bounded topic", maxSplits: 3, bounded: true, open: openTwoTopics(true)},
@@ -68,6 +66,11 @@ func openTopic(bounded bool) opener {
 		t := newTopic(splits, bounded, slow)
 		return []store{t}, func(j *stream.Job, id string, times strategy) records { return stream.From(j, id, t, times) }
 	}
+}
+
+func openGrowingTopic(_ int, slow *slowStart) ([]store, reading) {
+	t := newTopic(0, false, slow)
+	return []store{growingTopic{t}}, func(j *stream.Job, id string, times strategy) records { return stream.From(j, id, t, times) }
 }
 
 func openAssigned(splits int, slow *slowStart) ([]store, reading) {
@@ -81,13 +84,12 @@ func openFolder(opts ...file.Option) opener {
 	return func(_ int, slow *slowStart) ([]store, reading) {
 		f := newFolder(slow)
 		return []store{f}, func(j *stream.Job, id string, times strategy) records {
-			return stream.From(j, id, f.source(opts...), times.OrderFiles())
+			return stream.From(j, id, f.source(opts...), times)
 		}
 	}
 }
 
-// openFolderInPathOrder needs no OrderFiles, because one subtask reads the files, whose paths are in the order of time.
-func openFolderInPathOrder(_ int, slow *slowStart) ([]store, reading) {
+func openFolderWithOneReader(_ int, slow *slowStart) ([]store, reading) {
 	f := newFolder(slow)
 	return []store{f}, func(j *stream.Job, id string, times strategy) records {
 		return stream.FromWith(j, id, f.source(file.Watch(discoveryInterval)), []stream.Option{stream.Parallelism(1)}, times)
@@ -97,7 +99,7 @@ func openFolderInPathOrder(_ int, slow *slowStart) ([]store, reading) {
 func openArchiveThenTopic(splits int, slow *slowStart) ([]store, reading) {
 	f, t := newFolder(slow), newTopic(splits, false, slow)
 	return []store{f, t}, func(j *stream.Job, id string, times strategy) records {
-		return stream.From(j, id, hybrid.Then(hybrid.New(f.source()), t), times.OrderFiles())
+		return stream.From(j, id, hybrid.Then(hybrid.New(f.source()), t), times)
 	}
 }
 
@@ -129,12 +131,11 @@ func drawSource(r *rand.Rand, kinds []sourceKind) sourcePlan {
 			s.options = append(s.options, option)
 		}
 	}
-	add("Idle", !oneIn(r, 3))
-	add("FollowWallClock", !s.has("Idle") && oneIn(r, 5))
+	add("Idle", !s.grows && !oneIn(r, 3))
+	add("FollowWallClock", !s.grows && !s.has("Idle") && oneIn(r, 5))
 	add("Punctuated", oneIn(r, 4))
 	add("MaxAhead", oneIn(r, 5))
 	add("Align", !s.assigned && oneIn(r, 5))
-	add("AwaitDiscovery", !s.assigned && oneIn(r, 5))
 	return s
 }
 
@@ -157,8 +158,6 @@ func (s sourcePlan) strategy(disorder int64, timeout time.Duration) strategy {
 			times = times.MaxAhead(time.Hour)
 		case "Align":
 			times = times.Align("all", roundLength*ms/2).AlignInterval(discoveryInterval)
-		case "AwaitDiscovery":
-			times = times.AwaitDiscovery()
 		}
 	}
 	return times

@@ -41,6 +41,29 @@ func (t *topic) write(partition int, batch []record) {
 
 func (t *topic) seal() { t.change(func() { t.sealed = true }) }
 
+// growingTopic gains a partition with each write, up to maxPartitions, and spreads the records over all partitions.
+type growingTopic struct{ *topic }
+
+const maxPartitions = 4
+
+func (t growingTopic) write(_ int, batch []record) {
+	t.change(func() {
+		if len(t.partitions) < maxPartitions {
+			t.partitions = append(t.partitions, nil)
+		}
+		for i, v := range batch {
+			p := i % len(t.partitions)
+			t.partitions[p] = append(t.partitions[p], v)
+		}
+	})
+}
+
+func (t *topic) partitionCount() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.partitions)
+}
+
 func (t *topic) change(apply func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -60,15 +83,19 @@ type position struct{ Partition, Next int }
 
 func (p position) SplitID() string { return strconv.Itoa(p.Partition) }
 
-func (t *topic) Bounded() bool                    { return t.bounded }
-func (t *topic) ReportsBacklog() bool             { return !t.bounded }
-func (*topic) SplitCodec() codec.Codec[position]  { return codec.JSON[position]() }
-func (*topic) EnumeratorCodec() codec.Codec[bool] { return codec.JSON[bool]() }
+func (t *topic) Bounded() bool                   { return t.bounded }
+func (t *topic) ReportsBacklog() bool            { return !t.bounded }
+func (*topic) SplitCodec() codec.Codec[position] { return codec.JSON[position]() }
+func (*topic) EnumeratorCodec() codec.Codec[int] { return codec.JSON[int]() }
 
 func (t *topic) NewEnumerator(
-	ctx connector.EnumeratorContext[position], assigned *bool,
-) (connector.Enumerator[position, bool], error) {
-	return &topicEnumerator{topic: t, ctx: ctx, assigned: assigned != nil && *assigned}, nil
+	ctx connector.EnumeratorContext[position], assigned *int,
+) (connector.Enumerator[position, int], error) {
+	e := &topicEnumerator{topic: t, ctx: ctx}
+	if assigned != nil {
+		e.assigned = *assigned
+	}
+	return e, nil
 }
 
 func (t *topic) NewReader(ctx connector.ReaderContext) (connector.Reader[record, position], error) {
@@ -77,12 +104,14 @@ func (t *topic) NewReader(ctx connector.ReaderContext) (connector.Reader[record,
 	return r, nil
 }
 
-// topicEnumerator assigns all partitions at once, when it has listed them and all readers have registered.
+// topicEnumerator assigns all new partitions at once, when it has listed them and all readers have registered.
 type topicEnumerator struct {
 	topic *topic
 	ctx   connector.EnumeratorContext[position]
-	// assigned is the stored state. answered is true once the readers of this attempt have their assignments.
-	assigned, answered bool
+	// assigned and listed are numbers of partitions. The first is the stored state.
+	assigned, listed int
+	// answered is true once the readers of this attempt have had an assignment.
+	answered bool
 	// endRound ends the round of discovery. It is nil before the first listing.
 	endRound func()
 }
@@ -101,6 +130,7 @@ func (e *topicEnumerator) Start() error {
 	}
 	e.ctx.CallAsync(list, func(endRound any, _ error) error {
 		e.endRound, _ = endRound.(func())
+		e.listed = e.topic.partitionCount()
 		return e.assign()
 	}, 0, period)
 	return nil
@@ -112,26 +142,31 @@ func (e *topicEnumerator) assign() error {
 		return nil
 	}
 	defer e.endRound()
-	if e.answered {
+	if e.answered && e.assigned == e.listed {
 		return nil
 	}
 	var err error
 	for subtask := range readers {
 		var own []position
-		for p := subtask; p < len(e.topic.partitions) && !e.assigned; p += readers {
-			own = append(own, position{Partition: p})
+		for p := e.assigned; p < e.listed; p++ {
+			if p%readers == subtask {
+				own = append(own, position{Partition: p})
+			}
 		}
-		err = errors.Join(err, e.ctx.Assign(subtask, own...))
+		if len(own) > 0 {
+			err = errors.Join(err, e.ctx.Assign(subtask, own...))
+		}
+		err = errors.Join(err, e.ctx.Assign(subtask)) // The reader then knows its whole backlog.
 		if e.topic.bounded {
 			err = errors.Join(err, e.ctx.NoMoreSplits(subtask))
 		}
 	}
-	e.assigned, e.answered = true, true
+	e.assigned, e.answered = e.listed, true
 	return err
 }
 
 func (e *topicEnumerator) AddReader(int) error                { return e.assign() }
-func (e *topicEnumerator) Snapshot(int64) (bool, error)       { return e.assigned, nil }
+func (e *topicEnumerator) Snapshot(int64) (int, error)        { return e.assigned, nil }
 func (*topicEnumerator) HandleSplitRequest(int, string) error { return nil }
 func (*topicEnumerator) HandleSourceEvent(int, any) error     { return nil }
 func (*topicEnumerator) CheckpointComplete(int64) error       { return nil }
@@ -202,7 +237,7 @@ func (r *topicReader) InitialBacklog() (n int64, ok bool) {
 
 func (r *topicReader) AddSplits(splits []position) error {
 	r.splits = append(r.splits, splits...)
-	r.answered = true
+	r.answered = r.answered || len(splits) == 0
 	return nil
 }
 

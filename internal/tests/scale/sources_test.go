@@ -38,7 +38,7 @@ func sourceScenarios() []scenario {
 		}},
 		{"topics", 200, loadTopics(1), catchUp(idle)},
 		{"files", 300, writeFiles, func(x *trial) { x.runToEnd(x.n*splitRecords, x.files(inOrder)) }},
-		{"files in order", 300, writeFiles, func(x *trial) { x.runToEnd(x.n*splitRecords, x.files(inOrder.OrderFiles())) }},
+		{"files in order", 300, writeFiles, func(x *trial) { x.runToEnd(x.n*splitRecords, x.files(inOrder)) }},
 		{"watched files", 300, writeFiles, func(x *trial) {
 			x.runUntil(x.n*splitRecords, x.files(idle, file.Watch(time.Hour), file.QuietFor(0)))
 		}},

@@ -117,7 +117,7 @@ func TestOptionsOfConnectorsWithoutEffectAreReported(t *testing.T) {
 	times := func(opts ...file.CSVOption) any { return file.Source("in", file.CSV[mixed](opts...)) }
 	numbers := func(opts ...file.CSVOption) any { return file.Source("in", file.CSV[event](opts...)) }
 	lines := func(opts ...file.Option) *file.Files[string] { return file.Source("in", file.Lines(), opts...) }
-	held, minute := file.HoldEventTime(), time.Minute
+	remembers, minute := file.Remember(time.Hour), time.Minute
 	decode := func(*kafka.Record, func(event, int64)) error { return nil }
 	topic := func(opts ...kafka.SinkOption) *kafka.TopicSink[event] { return kafka.Sink("out", values, opts...) }
 	write := func(context.Context, []event) error { return nil }
@@ -135,11 +135,10 @@ func TestOptionsOfConnectorsWithoutEffectAreReported(t *testing.T) {
 		{numbers(zone), "file.TimeZone has no effect, because no field"},
 		{numbers(file.DayFirst()), "file.DayFirst has no effect"},
 		{numbers(file.MonthFirst()), "file.MonthFirst has no effect"},
-		{lines(held), "file.HoldEventTime has no effect"},
-		{lines(file.Remember(time.Hour)), "file.Remember has no effect"},
-		{lines(held, file.Remember(time.Hour), file.Watch(minute)), ""},
-		{ratelimit.Limit(lines(held), ratelimit.PerSecond(1)), "file.HoldEventTime"},
-		{hybrid.Then(hybrid.New(lines(held)), lines()), "file.HoldEventTime"},
+		{lines(remembers), "file.Remember has no effect"},
+		{lines(remembers, file.Watch(minute)), ""},
+		{ratelimit.Limit(lines(remembers), ratelimit.PerSecond(1)), "file.Remember"},
+		{hybrid.Then(hybrid.New(lines(remembers)), lines()), "file.Remember"},
 		{kafka.SourceFunc("in", decode, kafka.SkipTombstones()), "kafka.SkipTombstones has no effect"},
 		{kafka.SourceFunc("in", decode, kafka.DecodeTombstones()), "kafka.DecodeTombstones has no effect"},
 		{kafka.SourceFunc("in", decode), ""},
