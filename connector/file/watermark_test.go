@@ -57,7 +57,7 @@ func TestWatermarkFollowsAFileAndNotEachOfItsBatches(t *testing.T) {
 	format := lockstep{Format: file.JSONLines[int64](), ctx: ctx, arrived: arrived}
 	h, err := runner.Start(ctx, "watch", func(j *stream.Job) {
 		j.WatermarkInterval(time.Hour)
-		times := stream.From(j, "in", file.Source(dir, file.Format[int64](format), file.Watch(time.Hour)), watermark.Monotonous(time.UnixMilli))
+		times := stream.From(j, "in", file.Source(dir, file.Format[int64](format), file.Watch(10*time.Millisecond)), watermark.Monotonous(time.UnixMilli))
 		stream.To(stream.Rebalance(times), "arrived", arrived)
 		stream.To(stream.Aggregate(stream.KeyBy(times, func(int64) int { return 0 }), "count", window.Tumbling(time.Second), agg.Count[int64](),
 			func(_ int, w window.Span, _ int64) int64 { return w.Start }), "out", out)

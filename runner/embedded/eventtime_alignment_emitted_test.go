@@ -83,7 +83,6 @@ func newAlignedPair(t *testing.T, interval time.Duration) *alignedPair {
 		stream.To(stream.From(j, "mixed", mixedSource{numbers(pairRecords)}, aligned), "mixed-out", p.mixed)
 		stream.To(stream.FromWith(j, "other", numbers(pairRecords), single, aligned), "other-out", p.other, single...)
 	})
-	p.Subtasks("mixed")[0].Context.Frontier.(*frontier.Frontier).EnumeratorStarted()
 	p.send("other", 0, stage.SourceEvent{Splits: [][]byte{}})
 	return p
 }

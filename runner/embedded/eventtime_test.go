@@ -99,12 +99,12 @@ func TestPartitionAddedWhileRunning(t *testing.T) {
 			}
 			elapse(100 * ms)
 		}
-		elapse(3 * topicDiscovery)
+		elapse(3 * tp.discovery)
 	}
 	// With two subtasks the new partition goes to a subtask that was idle.
 	for _, parallelism := range []int{1, 2} {
 		virtualTest(t, fmt.Sprint("awaits discovery/", parallelism), func(t *testing.T) {
-			tp, out := &topic{}, newPerSecond()
+			tp, out := &topic{discovery: 5 * time.Second}, newPerSecond()
 			tp.put(0)
 			job := startVirtual(t, parallelism, func(j *stream.Job) { out.count(stream.From(j, "in", tp, inOrder())) })
 			feed(tp)
@@ -118,23 +118,20 @@ func TestPartitionAddedWhileRunning(t *testing.T) {
 
 func TestWallClockClosesTheLastWindow(t *testing.T) {
 	t.Parallel()
-	for name, strategy := range map[string]watermark.Strategy[time.Time]{
-		"monotonous": inOrder().FollowWallClock(10 * time.Second),
-	} {
-		virtualTest(t, name, func(t *testing.T) {
-			tp, out := &topic{confirms: true}, newPerSecond()
-			tp.put(0, time.Now())
-			startVirtual(t, 2, func(j *stream.Job) { out.count(stream.From(j, "in", tp, strategy)) })
-			elapse(10 * time.Second)
-			if out.Len() != 0 {
-				t.Fatal("the window closed within the lag")
-			}
-			elapse(2*time.Second + topicDiscovery)
-			if out.total() != 1 {
-				t.Errorf("results: %v, want one window with one record", out.Values())
-			}
-		})
-	}
+	virtualTest(t, "one partition", func(t *testing.T) {
+		tp, out := &topic{confirms: true}, newPerSecond()
+		tp.put(0, time.Now())
+		strategy := inOrder().FollowWallClock(10 * time.Second)
+		startVirtual(t, 2, func(j *stream.Job) { out.count(stream.From(j, "in", tp, strategy)) })
+		elapse(10 * time.Second)
+		if out.Len() != 0 {
+			t.Fatal("the window closed within the lag")
+		}
+		elapse(2*time.Second + topicDiscovery)
+		if out.total() != 1 {
+			t.Errorf("results: %v, want one window with one record", out.Values())
+		}
+	})
 }
 
 func TestStalledEventTimeNamesItsCause(t *testing.T) {

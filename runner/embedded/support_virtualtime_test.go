@@ -3,6 +3,7 @@
 package embedded_test
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -83,6 +84,8 @@ func (v *virtualJob) wantWarning(parts ...string) {
 // topic is an unbounded source of event times whose partitions are discovered
 // periodically. Its reader is unfair: it serves the first partition that has records.
 type topic struct {
+	// discovery replaces topicDiscovery.
+	discovery time.Duration
 	// confirms makes the reader a connector.CatchUpReporter.
 	confirms bool
 
@@ -91,7 +94,7 @@ type topic struct {
 	wakes      []func()
 }
 
-const topicDiscovery = 5 * time.Second
+const topicDiscovery = 250 * ms
 
 // put appends records to a partition, which it creates if necessary.
 func (tp *topic) put(partition int, times ...time.Time) {
@@ -156,7 +159,7 @@ func (e *topicEnumerator) Start() error {
 		}
 		done()
 		return nil
-	}, 0, topicDiscovery)
+	}, 0, cmp.Or(e.topic.discovery, topicDiscovery))
 	return nil
 }
 

@@ -39,7 +39,8 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 	if e.assigned != nil {
 		e.assigned.add(subtask, ev.Splits)
 	}
-	ev.Seq, ev.FirstWatermark = e.frontier.Send(subtask), e.frontier.Sending()
+	mayAddSplits := len(ev.Splits) > 0 || ev.Custom != nil // A reader can open a split on any event of its own.
+	ev.Seq, ev.FirstWatermark = e.frontier.Send(subtask, mayAddSplits), e.frontier.Sending()
 	ev.Wait = e.frontier.SendingWait()
 	send := func() { e.readers[subtask].PostEvent(ev) }
 	if e.held {

@@ -145,13 +145,16 @@ func (f *Frontier) Leave(subtask int) {
 	f.update()
 }
 
-// Send numbers an event of the enumerator for a subtask. Event time is not
+// Send numbers an event of the enumerator for a subtask. If the event may add splits, event time is not
 // released, or only up to the event's first watermark, until the subtask has reported that number.
-func (f *Frontier) Send(subtask int) (seq int64) {
+func (f *Frontier) Send(subtask int, mayAddSplits bool) (seq int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := &f.members[subtask]
-	m.earlier, m.last = m.unreported(), f.sending
+	m.earlier, m.last = m.unreported(), unlimited
+	if mayAddSplits {
+		m.last = f.sending
+	}
 	m.sent++
 	return m.sent
 }

@@ -36,7 +36,7 @@ func TestSplitOnItsWayToAnIdleSubtaskHoldsEventTime(t *testing.T) {
 	f.Report(0, Report{Lowest: 100})
 	f.Report(1, Report{Lowest: none, Idle: true})
 	round := f.Begin()
-	seq := f.Send(1)
+	seq := f.Send(1, true)
 	f.Done(round)
 	wantReleased(t, f, none)
 	f.Report(1, Report{Lowest: none, Seq: seq})
@@ -63,7 +63,7 @@ func TestRestartOfASubtaskResetsEventTime(t *testing.T) {
 	f.Report(0, Report{Lowest: 100})
 	f.Done(f.Begin())
 	stale := f.Begin()
-	f.Send(0) // The failed subtask never reports it.
+	f.Send(0, true) // The failed subtask never reports it.
 	f.Join(0, true, nil)
 	f.Report(0, Report{Lowest: 50})
 	f.Done(stale)
@@ -86,7 +86,7 @@ func TestOrderReleasesEventTimeWhileSplitsAreInFlight(t *testing.T) {
 	o := OrderOf(WithOrder(NewContext(t.Context(), f), nil))
 	assign := func(subtask int, first int64) (seq int64) {
 		_ = o.Assign(first, func() error {
-			seq = f.Send(subtask)
+			seq = f.Send(subtask, true)
 			return nil
 		})
 		return seq

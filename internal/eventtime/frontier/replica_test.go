@@ -42,7 +42,7 @@ func TestOldViewDoesNotMakeAnActiveSubtaskIdle(t *testing.T) {
 	if wm, _, idle := r.Released(0); wm != 10 || !idle || r.QuietAt(0).IsZero() {
 		t.Fatalf("released %d, idle %t, quiet at %v", wm, idle, r.QuietAt(0))
 	}
-	r.Report(0, Report{Lowest: none, Seq: f.Send(0)})
+	r.Report(0, Report{Lowest: none, Seq: f.Send(0, true)})
 	if _, _, idle := r.Released(0); idle || !r.QuietAt(0).IsZero() {
 		t.Errorf("with a new split: idle %t, quiet at %v", idle, r.QuietAt(0))
 	}
@@ -63,8 +63,8 @@ func TestReplicasNeverRunAhead(t *testing.T) {
 		for range 200 {
 			switch i := random.IntN(2); random.IntN(6) {
 			case 0: // A new split is behind the others.
-				central.Send(i)
-				reports[i].Seq, reports[i].Lowest = direct.Send(i), reports[i].Lowest-random.Int64N(20)
+				central.Send(i, true)
+				reports[i].Seq, reports[i].Lowest = direct.Send(i, true), reports[i].Lowest-random.Int64N(20)
 				fallthrough
 			case 1:
 				reports[i].Lowest += random.Int64N(10)

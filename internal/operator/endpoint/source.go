@@ -179,6 +179,9 @@ func (o *sourceOp) Poll() (connector.Status, bool, error) {
 }
 
 func (o *sourceOp) poll() (connector.Status, bool, error) {
+	if o.shared.awaitsEnumerator {
+		return connector.Nothing, true, nil
+	}
 	if o.rest.Len() > 0 {
 		return o.pass(o.status)
 	}

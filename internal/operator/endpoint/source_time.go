@@ -28,6 +28,9 @@ type sharedTime struct {
 	reached int64
 	// hasRead is true once the subtask has had a split.
 	hasRead bool
+	// awaitsEnumerator is true while the subtask has a watermark but the enumerator has not started. If the subtask read
+	// on, a restore would move a punctuated watermark behind records that follow it.
+	awaitsEnumerator bool
 	withoutSplits
 }
 
@@ -54,6 +57,8 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 	wm, idle = watermark.None, splits.Idle()
 	if s.generates {
 		wm, slowest.AwaitsDiscovery, idle = s.sourceTime()
+		isWithheld := wm == watermark.None && slowest.Watermark != watermark.None
+		s.awaitsEnumerator = isWithheld && !s.ctx.Frontier.Progress(s.ctx.Subtask).Started
 	}
 	if !slowest.AwaitsRedelivery {
 		wm, idle = s.follow(splits, wm, idle)

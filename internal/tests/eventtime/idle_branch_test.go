@@ -32,13 +32,14 @@ func TestScheduledRunsBesideAQuietJoin(t *testing.T) {
 			inVirtualTime(t, func(f *fixture) {
 				sales, returns := f.TempDir(), f.export(f.TempDir(), 3599)
 				build := func(j *stream.Job) stream.Stream[int64] {
-					quiet := delayed(stream.From(j, "returns", watched(returns), inOrder))
+					quiet := delayed(stream.From(j, "returns", watched(returns), soonIdle))
 					return minutes(stream.Union(stream.From(j, "sales", watched(sales), inOrder), quiet))
 				}
 				var log logText
 				for hour, published := range []int{0, 119, 179, 239, 299} {
 					f.export(sales, span(int64(hour)*3600, int64(hour+1)*3600)...)
 					f.wantCount(published, f.scheduledRun(2, build, overtakeQuiet, log.option()))
+					pass(time.Second)
 				}
 				log.want(t, quietInputWarning, false)
 			})
@@ -79,6 +80,7 @@ func TestScheduledRunsOvertakeAQuietJoinOnlyOnRequest(t *testing.T) {
 				}
 				late += f.scheduledRun(2, build, run...)
 				log.want(t, quietInputWarning, c.warns && hour > 0)
+				pass(time.Second)
 			}
 			if late != c.late {
 				f.Errorf("%+v: %d records are late", c, late)

@@ -61,7 +61,7 @@ func TestWarningNamesAnIdleFolder(t *testing.T) {
 		ahead, quiet := f.export(f.TempDir(), 100), f.export(f.TempDir(), 10)
 		build := func(j *stream.Job) stream.Stream[int64] {
 			return stream.Union(stream.From(j, "ahead", watched(ahead), inOrder),
-				stream.From(j, "quiet", watched(quiet), inOrder))
+				stream.From(j, "quiet", watched(quiet), soonIdle))
 		}
 		f.wantCause(build, func() { f.export(quiet, 50) }, `event time moved on while source \"quiet\"`)
 	})
