@@ -5,9 +5,12 @@ import (
 	"time"
 )
 
-// announceInterval is the least time between two announcements. Each makes every subtask send a watermark to all its
-// consumers, and with 16 subtasks that take turns, every report can advance the source.
-const announceInterval = 50 * time.Millisecond
+// AnnounceInterval returns the least time between two announcements. Each makes every subtask send a watermark to all its
+// consumers, and if the subtasks take turns, every report can advance the source. That cost is quadratic in the
+// parallelism, so the interval grows from 17 subtasks on.
+func (f *Frontier) AnnounceInterval() time.Duration {
+	return max(50*time.Millisecond, time.Duration(len(f.members))*3*time.Millisecond)
+}
 
 // release is the part of the result of Frontier.Released that subtasks pass on.
 type release struct {
@@ -21,7 +24,7 @@ type announcer struct {
 	// watermark is the last watermark that was announced.
 	watermark atomic.Int64
 	at        time.Time
-	// isScheduled is true while a timer waits for the end of announceInterval.
+	// isScheduled is true while a timer waits for the end of AnnounceInterval.
 	isScheduled bool
 }
 
@@ -33,14 +36,14 @@ func (f *Frontier) release() release {
 	return release{watermark, idle}
 }
 
-// announce wakes the subtasks that do not know the current release, at once or after announceInterval.
+// announce wakes the subtasks that do not know the current release, at once or after AnnounceInterval.
 func (f *Frontier) announce() {
 	a := &f.announcer
 	if !f.wanted || a.isScheduled {
 		return
 	}
 	current := f.release()
-	wait := time.Until(a.at.Add(announceInterval))
+	wait := time.Until(a.at.Add(f.AnnounceInterval()))
 	for i := range f.members {
 		m := &f.members[i]
 		if m.left || m.wake == nil || m.known == current {

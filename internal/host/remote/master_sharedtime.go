@@ -44,6 +44,8 @@ type sharedSource struct {
 	frontier *frontier.Frontier
 	wanted   bool
 	readers  []sharedReader
+	// nextViews is the time of sharedTime.run at which views may be sent again.
+	nextViews time.Duration
 }
 
 // sharedReader is one subtask of a source. view and limit are the values that it was last sent.
@@ -131,7 +133,8 @@ func (s *sharedTime) run(ctx context.Context) {
 		for _, source := range s.sources {
 			source.sendLimits()
 			wanted := source.wanted || source.frontier.Followed()
-			if wanted && elapsed%viewInterval == 0 {
+			if wanted && elapsed >= source.nextViews {
+				source.nextViews = elapsed + max(viewInterval, source.frontier.AnnounceInterval())
 				source.sendViews()
 			}
 		}
