@@ -100,7 +100,8 @@ func (p Pattern[T]) Combinations() Pattern[T] {
 // Greedy reserves the records that satisfy the conditions of the last step, which must be repeated,
 // for that step. A later step can neither capture nor ignore such a record, so a match contains all
 // of them between its first record and the next step. Greedy cannot be used with Combinations. It has no
-// effect on the last step of a pattern or on a fixed number of records, and the job warns of that.
+// effect on a fixed number of records. The build refuses it on the last step of a pattern, where each
+// record completes a match at once.
 func (p Pattern[T]) Greedy() Pattern[T] { return Pattern[T](matcher.Builder(p).Greedy()) }
 
 // Until ends the repetition of the last step at a record that satisfies stop. The step never

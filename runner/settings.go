@@ -166,15 +166,16 @@ func checkBackend(values *config.Set) error {
 // check returns an error for options that conflict with each other or with the job.
 func (j *job) check(onFlink bool) error {
 	c := j.checkpoints()
-	return errors.Join(c.Validate(), j.restarts().Validate(), j.checkSinks(onFlink))
+	errs := []error{c.Validate(), j.restarts().Validate(), j.checkSinks(onFlink)}
+	if !j.batch {
+		errs = append(errs, j.graph.ValidateStreaming())
+	}
+	return errors.Join(errs...)
 }
 
 // warnings returns messages about settings that are valid but probably mistakes.
 func (j *job) warnings() []string {
 	out := append(slices.Clone(j.values.Warnings()), j.graph.Warnings()...)
-	if !j.batch {
-		out = append(out, j.graph.StreamingWarnings()...)
-	}
 	out = append(out, j.plan.OrderWarnings()...)
 	const little = 1 << 20
 	if n := config.Get[int64](j.values, config.LSMMemory); n > 0 && n < little {

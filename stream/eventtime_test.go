@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func TestWindowThatCanNeverFireIsReportedWhenTheJobIsBuilt(t *testing.T) {
+func TestWindowThatCanNeverFireIsRefusedWhenTheJobIsBuilt(t *testing.T) {
 	type strategies = []watermark.Strategy[int64]
 	inOrder, excluded := strategies{watermark.Monotonous(time.UnixMilli)}, strategies{watermark.NoEventTime[int64]()}
 	for name, c := range map[string]struct {
@@ -24,7 +24,7 @@ func TestWindowThatCanNeverFireIsReportedWhenTheJobIsBuilt(t *testing.T) {
 		"both have watermarks":     {-1, inOrder, inOrder, ""},
 		"bounded without strategy": {10, nil, nil, ""},
 		"rules take no part":       {-1, inOrder, excluded, ""},
-		"rules without strategy":   {-1, inOrder, nil, `source "rules" is unbounded and has no watermark strategy, so the windows and event timers of aggregate "count" never fire; add watermark.Bounded(`},
+		"rules without strategy":   {-1, inOrder, nil, `aggregate "count": its windows and event timers never fire, because source "rules"`},
 		"no source takes part":     {-1, excluded, excluded, "all its sources use watermark.NoEventTime"},
 	} {
 		j := stream.NewJob("job")

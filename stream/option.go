@@ -41,3 +41,13 @@ func Named(name string) Option { return setting(func(c *declare.Call) { c.Name =
 // ID sets the id of a stateless operator. The default is its kind and its position in the job, such
 // as "map-2".
 func ID(id string) Option { return setting(func(c *declare.Call) { c.ID = id }) }
+
+// Intended accepts an operator or a sink that the build would refuse as a mistake, because the job means it:
+//
+//   - An aggregate or a table is to get every result of windows that fire again or overlap, or of a running aggregate.
+//     A log of revisions is an example, and so is a table whose key does not contain the session.
+//   - Windows or event timers without watermarks are to fire only when the job is drained.
+//   - A pattern is to keep a Greedy or an Until that has no effect.
+//
+// The option changes no result, and a restore may add or remove it.
+func Intended() Option { return setting(func(c *declare.Call) { c.Intended = true }) }

@@ -13,7 +13,7 @@ import (
 //
 // At most one watermark strategy may be given. Without a strategy, records keep the source's
 // timestamps and event time does not advance until the input ends. If that keeps a window or an
-// event timer from ever firing, the job logs a warning when it starts.
+// event timer from ever firing, the build refuses the job; see [Intended].
 func From[T any, S connector.Split, E any](j *Job, id string, src connector.Source[T, S, E], wm ...watermark.Strategy[T]) Stream[T] {
 	return FromWith(j, id, src, nil, wm...)
 }

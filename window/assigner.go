@@ -70,9 +70,8 @@ func Offset(d time.Duration) Option {
 }
 
 // ProcessingTime assigns each record by the wall clock at its arrival instead of by its event time. A window fires when
-// the clock reaches its end, and no record is late. Windows that are open when the input ends do not fire, except in
-// batch mode or with EmitPartialAtEnd. The job logs the windows that do not fire, and counts their timers in
-// processingTimersDropped. The option does not apply to count windows.
+// the clock reaches its end, when the input ends or when the job is drained. No record is late. The option does not
+// apply to count windows.
 func ProcessingTime() Option {
 	return func(a *shape) error {
 		a.spec.Processing = true
@@ -80,9 +79,8 @@ func ProcessingTime() Option {
 	}
 }
 
-// EmitPartialAtEnd makes incomplete count windows and open processing-time windows fire when the
-// input ends or the job is drained. It does not apply to event-time windows, which always fire
-// then.
+// EmitPartialAtEnd makes incomplete count windows fire when the input ends or the job is drained. It does not apply to
+// other windows, which always fire then.
 func EmitPartialAtEnd() Option {
 	return func(a *shape) error {
 		a.spec.Partial = true
@@ -105,8 +103,8 @@ func (a *shape) apply(opts []Option) error {
 		return errors.New("window.Offset applies only to tumbling, sliding, cumulative and calendar windows")
 	case s.Processing && !s.Timed():
 		return errors.New("window.ProcessingTime does not apply to count windows")
-	case s.Partial && s.EventTime():
-		return errors.New("window.EmitPartialAtEnd applies only to count and processing-time windows; event-time windows always fire at the end of the input")
+	case s.Partial && s.Timed():
+		return errors.New("window.EmitPartialAtEnd applies only to count windows; remove it, because other windows always fire at the end of the input")
 	}
 	return nil
 }

@@ -74,6 +74,9 @@ func newCalendar(kind windowkind.Kind, zone *time.Location, shortest time.Durati
 // therefore in one session, and a session ends gap after its last record. gap must be a positive
 // whole number of milliseconds.
 //
+// A record at the end of a session still joins it, so a session is complete when the watermark reaches its end. For
+// that, the event time of the operator, of its trigger and of its output is a millisecond behind that of its input.
+//
 // A record is late only if it joins no session that is still kept and its own window has expired.
 func Session(gap time.Duration, opts ...Option) Assigner {
 	return newOther(windowkind.Session, opts, func(a *shape) (err error) {

@@ -11,16 +11,16 @@ import (
 
 func TestStringAndParseOfAllKinds(t *testing.T) {
 	for want, a := range map[string]window.Assigner{
-		"tumbling(1s,offset=1ms,processing-time,partial-at-end)": window.Tumbling(time.Second, window.EmitPartialAtEnd(), window.ProcessingTime(), window.Offset(ms)),
-		"cumulative(1h0m0s,1m0s,offset=-2m0s)":                   window.Cumulative(time.Hour, time.Minute, window.Offset(-2*time.Minute)),
-		"weeks(UTC,Sunday,offset=6h0m0s)":                        window.Weeks(time.UTC, time.Sunday, window.Offset(6*time.Hour)),
-		"days(UTC)":                                              window.Days(time.UTC),
-		"months(UTC,processing-time)":                            window.Months(time.UTC, window.ProcessingTime()),
-		"days(UTC,offset=6h0m0s)":                                window.Days(time.UTC, window.Offset(6*time.Hour)),
-		"session(10s)":                                           window.Session(10 * time.Second),
-		"count(3,partial-at-end)":                                window.Count(3, window.EmitPartialAtEnd()),
-		"count(4,2)":                                             window.SlidingCount(4, 2),
-		"global()":                                               window.Global(),
+		"tumbling(1s,offset=1ms,processing-time)": window.Tumbling(time.Second, window.ProcessingTime(), window.Offset(ms)),
+		"cumulative(1h0m0s,1m0s,offset=-2m0s)":    window.Cumulative(time.Hour, time.Minute, window.Offset(-2*time.Minute)),
+		"weeks(UTC,Sunday,offset=6h0m0s)":         window.Weeks(time.UTC, time.Sunday, window.Offset(6*time.Hour)),
+		"days(UTC)":                               window.Days(time.UTC),
+		"months(UTC,processing-time)":             window.Months(time.UTC, window.ProcessingTime()),
+		"days(UTC,offset=6h0m0s)":                 window.Days(time.UTC, window.Offset(6*time.Hour)),
+		"session(10s)":                            window.Session(10 * time.Second),
+		"count(3,partial-at-end)":                 window.Count(3, window.EmitPartialAtEnd()),
+		"count(4,2)":                              window.SlidingCount(4, 2),
+		"global()":                                window.Global(),
 	} {
 		parsed, err := window.Parse(want)
 		if a.String() != want || err != nil || parsed.String() != want {
@@ -53,6 +53,7 @@ func TestInvalidArgumentsOfOtherKinds(t *testing.T) {
 		"shorter than 168h":          window.Weeks(time.UTC, time.Monday, window.Offset(7*24*time.Hour)),
 		"shorter than 672h":          window.Months(time.UTC, window.Offset(28*24*time.Hour)),
 		"not apply to count windows": window.Count(1, window.ProcessingTime()),
+		"other windows always fire":  window.Tumbling(ms, window.ProcessingTime(), window.EmitPartialAtEnd()),
 		"EmitPartialAtEnd applies":   window.Tumbling(ms, window.EmitPartialAtEnd()),
 		"window option 1 is nil":     window.Session(ms, nil),
 	} {
@@ -166,4 +167,11 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%v is parsed as %v (error: %v)", a, again, err)
 		}
 	})
+}
+
+func TestParseAcceptsBothDescriptionsOfProcessingTime(t *testing.T) {
+	const want = "sliding(2s,1s,processing-time)"
+	if a, err := window.Parse("sliding(2s,1s,processing-time,partial-at-end)"); err != nil || a.String() != want {
+		t.Errorf("got %v and the error %v, want %s", a, err, want)
+	}
 }

@@ -86,11 +86,14 @@ func Parse(text string) (Assigner, error) {
 // cutOptions removes the valid options from the end of a list of arguments.
 func cutOptions(parts []string) (rest []string, opts []Option) {
 	last := func(suffix string) bool { return len(parts) > 1 && parts[len(parts)-1] == suffix }
-	if last(partialText) {
-		parts, opts = parts[:len(parts)-1], append(opts, EmitPartialAtEnd())
+	partial := last(partialText)
+	if partial {
+		parts = parts[:len(parts)-1]
 	}
-	if last(processingText) {
+	if last(processingText) { // A snapshot can have partialText for these windows too, where it makes no difference.
 		parts, opts = parts[:len(parts)-1], append(opts, ProcessingTime())
+	} else if partial {
+		opts = append(opts, EmitPartialAtEnd())
 	}
 	if text, ok := strings.CutPrefix(parts[len(parts)-1], offsetPrefix); ok {
 		if d, err := time.ParseDuration(text); err == nil {

@@ -78,6 +78,7 @@ var suites = []suite{
 	{"excluded patterns", len(defects), defectCase, nil},
 	{"sessions", 1000, sessionCase, []string{"main", "late"}},
 	{"excluded sessions", 1, lostRecordsCase, nil},
+	{"touching sessions", 1, touchingSessionsCase, nil},
 	{"interval join", 1000, intervalJoinCase, []string{"main", "late", "late second"}},
 	{"greedy steps with until", 200, untilCase, []string{"main", "timed out"}},
 }

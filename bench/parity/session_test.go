@@ -2,6 +2,7 @@ package parity
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -67,6 +68,22 @@ func lostRecordsCase(*rand.Rand, int) testCase {
 	}}
 }
 
+// touchingSessionsCase checks the difference in the watermark. The records are in order and one gap apart, and the
+// watermark between them makes two sessions in Flink.
+func touchingSessionsCase(*rand.Rand, int) testCase {
+	spec := sessionSpec{Gap: 5}
+	actionsWith := func(watermark int64) []action {
+		return []action{{Time: 10, Record: &event{ID: 0}}, {Time: watermark}, {Time: 15, Record: &event{ID: 1}}, {Time: 100}}
+	}
+	return testCase{Operator: "sessions", Spec: spec, Actions: actionsWith(14), compare: func(t *testing.T, flink []output) (_, _ []output) {
+		weir := runSessions(t, spec, actionsWith(13)) // runSessions makes this the watermark 14.
+		if weir, flink := mainTexts(weir), mainTexts(flink); weir != "0 10 20 3" || flink != "0 10 15 1, 0 15 20 2" {
+			t.Errorf("Weir gives %q and Flink %q", weir, flink)
+		}
+		return nil, nil
+	}}
+}
+
 func runSessions(t *testing.T, spec sessionSpec, actions []action) (outputs []output) {
 	sessions := window.SessionBy(func(e event) time.Duration { return millis(int64(e.Value) + 1) })
 	if spec.Gap > 0 {
@@ -81,6 +98,9 @@ func runSessions(t *testing.T, spec sessionSpec, actions []action) (outputs []ou
 	})
 	late := streamtest.Side(h, lateTag)
 	for i, a := range actions {
+		if a.Record == nil && a.Time < math.MaxInt64 {
+			a.Time++ // Weir completes a session a millisecond after Flink; see touchingSessionsCase.
+		}
 		apply(h, a)
 		outputs = take(take(outputs, i, "main", h.Output, itself), i, "late", late, idOf)
 	}

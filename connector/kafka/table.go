@@ -153,7 +153,7 @@ func TableSink[K comparable, V any](topic string, keys codec.Codec[K], values co
 	if s.config.deliveryOption == "" {
 		s.config.delivery, s.config.prefix = connector.ExactlyOnce, "weir-table-"+topic
 	}
-	s.abilities = ability.WithKeyOrder(s.config.declare(s), true)
+	s.abilities = ability.WithWrites(ability.WithKeyOrder(s.config.declare(s), true), ability.Upserts)
 	if topic == "" || keys == nil || values == nil {
 		s.config.Err = invalid("kafka sink: kafka.TableSink needs a topic, a codec for the keys and one for the values")
 	}

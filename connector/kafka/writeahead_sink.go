@@ -46,7 +46,7 @@ func (s *TopicSink[T]) WriteAhead(prefix string, opts ...writeahead.Option) *Wri
 	w := &WriteAheadSink[T]{topics: *s}
 	w.log = newLogSink(&w.topics.config, prefix, opts)
 	declared := ability.Declare(w, ability.Private{Warnings: ability.Of(w.log).Warnings})
-	w.abilities = ability.WithKeyOrder(declared, ability.NeedsKeyOrder(s))
+	w.abilities = ability.WithWrites(ability.WithKeyOrder(declared, ability.NeedsKeyOrder(s)), ability.WritesOf(s))
 	return w
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -24,12 +25,14 @@ import (
 // the output is too large for the checkpoint storage or for one connection.
 func TwoPhaseSink[T any](table string, opts ...Option) connector.Sink[T, twophase.Committable[Transaction]] {
 	c := newConfig(twoPhaseMode, reflect.TypeFor[T](), table, opts)
-	return twoPhaseSink[T]{twophase.Sink(protocol[T]{config: c}), c}
+	inserts := ability.WithWrites(ability.Declaration{}, ability.Inserts)
+	return twoPhaseSink[T]{twophase.Sink(protocol[T]{config: c}), inserts, c}
 }
 
 // twoPhaseSink wraps the kit's writer, because a participant is not told the checkpoint's id.
 type twoPhaseSink[T any] struct {
 	connector.Sink[T, twophase.Committable[Transaction]]
+	ability.Declaration
 	config *config
 }
 

@@ -21,7 +21,7 @@ import (
 // server accepts it.
 func UpsertSink[T any](table string, opts ...Option) connector.Sink[T, connector.NoCommit] {
 	ordered := ability.WithKeyOrder(ability.Declaration{}, true)
-	return upsertSink[T]{ordered, newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
+	return upsertSink[T]{ability.WithWrites(ordered, ability.Upserts), newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
 }
 
 type upsertSink[T any] struct {

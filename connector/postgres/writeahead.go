@@ -50,7 +50,11 @@ func newRowLog(c *config, owner any) *rowLog {
 	ordered := c.mode == tableMode || slices.ContainsFunc(c.targets, upserts)
 	l := &rowLog{config: c}
 	declared := ability.Declare(owner, ability.Private{Warnings: ability.Of(l.kit(codec.Format{})).Warnings})
-	l.Declaration = ability.WithKeyOrder(declared, ordered)
+	writes := ability.Inserts
+	if ordered {
+		writes = ability.Upserts
+	}
+	l.Declaration = ability.WithWrites(ability.WithKeyOrder(declared, ordered), writes)
 	return l
 }
 

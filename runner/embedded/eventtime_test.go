@@ -141,7 +141,7 @@ func TestStalledEventTimeNamesItsCause(t *testing.T) {
 		clicks.put(0)
 		quiet.put(0)
 		job := startVirtual(t, 2, func(j *stream.Job) {
-			out.count(stream.Union(stream.From(j, "clicks", clicks, inOrder()), stream.From(j, "rules", quiet, rules...)))
+			out.count(stream.Union(stream.From(j, "clicks", clicks, inOrder()), stream.From(j, "rules", quiet, rules...)), stream.Intended())
 		})
 		for range 60 {
 			clicks.put(0, time.Now())

@@ -112,6 +112,8 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	errs := []error{err}
 	if batch {
 		Chunk(&o.Checkpoint)
+	} else {
+		errs = append(errs, g.ValidateStreaming())
 	}
 	o.Checkpoint.EnsureDefaults()
 	if o.Storage == nil || o.Checkpoint.Dir != "" {

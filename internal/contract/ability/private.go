@@ -23,8 +23,9 @@ type Declaration struct {
 	owner reflect.Type
 	// private is a pointer, so that the released types that embed a Declaration stay comparable.
 	private *Private
-	// keyOrder is no part of Private, because it also holds for a type that embeds the sink.
+	// keyOrder and writes are no part of Private, because they also hold for a type that embeds the sink.
 	keyOrder bool
+	writes   Writes
 }
 
 // Declare returns the declaration for a connector.
@@ -41,6 +42,27 @@ func WithKeyOrder(d Declaration, matters bool) Declaration {
 
 // NeedsKeyOrder returns what a sink has passed to WithKeyOrder, or false.
 func NeedsKeyOrder(sink any) bool { return declarationOf(sink).keyOrder }
+
+// Writes is what a sink does with the rows of a table.
+type Writes uint8
+
+const (
+	// UnknownWrites is the value of a sink whose destination need not be a table, such as a topic or a file.
+	UnknownWrites Writes = iota
+	// Inserts is the value of a sink that never changes a row.
+	Inserts
+	// Upserts is the value of a sink that replaces the row with the key of a record.
+	Upserts
+)
+
+// WithWrites returns d for a sink that writes to a table.
+func WithWrites(d Declaration, w Writes) Declaration {
+	d.writes = w
+	return d
+}
+
+// WritesOf returns what a sink has passed to WithWrites, or UnknownWrites.
+func WritesOf(sink any) Writes { return declarationOf(sink).writes }
 
 func (d Declaration) declaration() Declaration { return d }
 

@@ -23,3 +23,11 @@ func (n *Node) usesWatermarks() bool {
 	}
 	return n.EventTime == UsesEventTime
 }
+
+// writes returns what the sink of the node does with the rows of its destination.
+func (n *Node) writes() ability.Writes {
+	if f, ok := n.Body.(ConnectorFactory); ok {
+		return ability.WritesOf(f.Connector())
+	}
+	return ability.UnknownWrites
+}

@@ -2,7 +2,6 @@ package graph
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -51,32 +50,6 @@ func (n *Node) sources(firstOnly func(*Node) bool) []*Node {
 	return sources
 }
 
-// eventTimeWarnings names each source that keeps windows or event timers from ever firing.
-func (g *Graph) eventTimeWarnings() []string {
-	var warnings []string
-	warned := map[*Node]bool{}
-	for _, n := range g.Nodes {
-		if n.EventTime != UsesEventTime {
-			continue
-		}
-		for _, s := range n.TimeOrigins() {
-			if s.EventTime != HoldsForever || warned[s] {
-				continue
-			}
-			warned[s] = true
-			if s.ReplacesEventTime() {
-				warnings = append(warnings, fmt.Sprintf("%s: the strategy of %s makes no watermarks, so the windows and event timers of %s %q never fire; "+
-					"begin the strategy with watermark.Bounded, Monotonous or Custom", site(s), s.DescribeOrigin(), kind(n), n.Label()))
-				continue
-			}
-			warnings = append(warnings, fmt.Sprintf("%s: source %q is unbounded and has no watermark strategy, so the windows and event timers of %s %q never fire; "+
-				"add watermark.Bounded(5*time.Second, eventTimeOfRecord) as the last argument of stream.From, or watermark.NoEventTime[T]() if the source takes no part in event time",
-				site(s), s.Label(), kind(n), n.Label()))
-		}
-	}
-	return warnings
-}
-
 // afterRetries refuses each first operator that needs event time after an operator with Calls.RetriesLater.
 func (v *validation) afterRetries(nodes []*Node) {
 	// postponed has the asynchronous operator for each node whose results can be any time behind its watermark.
@@ -100,12 +73,30 @@ func (v *validation) afterRetries(nodes []*Node) {
 	}
 }
 
-// eventTime refuses an operator for which every record would be late.
+// eventTime refuses an operator for which every record would be late, or whose event time can never advance.
 func (v *validation) eventTime(n *Node) {
 	if n.EventTime != UsesEventTime {
 		return
 	}
-	if sources := n.TimeOrigins(); len(sources) > 0 && !slices.ContainsFunc(sources, func(s *Node) bool { return s.EventTime != NoEventTime }) {
-		v.at(n, "it has windows or event timers, but all its sources use watermark.NoEventTime: give %s a strategy such as watermark.Bounded", sources[0].DescribeOrigin())
+	origins := n.TimeOrigins()
+	takesPart := func(s *Node) bool { return s.EventTime != NoEventTime }
+	if len(origins) > 0 && !slices.ContainsFunc(origins, takesPart) {
+		v.at(n, "it has windows or event timers, but all its sources use watermark.NoEventTime: give %s a strategy such as watermark.Bounded", origins[0].DescribeOrigin())
 	}
+	for _, s := range origins {
+		if s.EventTime == HoldsForever && !n.Intended {
+			v.at(n, "its windows and event timers never fire, because %s. If they are meant to fire only when the job is "+
+				"drained, pass it stream.Intended()", whyNoWatermarks(s))
+		}
+	}
+}
+
+// whyNoWatermarks describes a time origin with HoldsForever, and names the remedy.
+func whyNoWatermarks(s *Node) string {
+	origin := s.DescribeOrigin() + " (" + site(s) + ")"
+	if s.ReplacesEventTime() {
+		return "the strategy of " + origin + " makes no watermarks; begin the strategy with watermark.Bounded, Monotonous or Custom"
+	}
+	return origin + " is unbounded and makes no watermarks; add watermark.Bounded(5*time.Second, eventTimeOfRecord) " +
+		"as the last argument of stream.From, or watermark.NoEventTime[T]() if the source takes no part in event time"
 }

@@ -97,6 +97,9 @@ type Node struct {
 	// WatermarkDelay is subtracted from the watermarks that leave the node's stage, except the final one.
 	// It is in milliseconds. A node with a delay heads its stage, and its main output leaves the stage.
 	WatermarkDelay int64
+	// InputDelay is subtracted from the watermarks that enter the node's stage, except the final one. It is in
+	// milliseconds. A node with a delay heads its stage.
+	InputDelay int64
 	// KeepsWindowsClosed is true if no restore lowers the watermark of the node's windows.
 	KeepsWindowsClosed bool
 	// AssignsTimestamps is true for a node whose watermark strategy has a timestamp function.
@@ -118,6 +121,8 @@ type Node struct {
 	Aggregator string
 	// Total is true for a running aggregate that never forgets a key, so that each result depends on all earlier records.
 	Total bool
+	// Intended is true with that option of package stream.
+	Intended bool
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
@@ -142,12 +147,15 @@ type Windows struct {
 	Triggered bool
 	// Refires is true if a window is known to emit results that replace its earlier ones.
 	Refires bool
+	// SelectsResults is true for stream.ProcessWindow, whose function has state and knows the timing of a firing. It may
+	// emit only final results, or differences.
+	SelectsResults bool
+	// LosesResults is true if a window has no result once stream.DeleteWhen has removed all its records.
+	LosesResults bool
 	// Retracts is true with stream.Retract.
 	Retracts bool
 	// KeepsLatest is true if a record replaces an earlier one; see stream.LatestBy. With Deletes it can also remove it.
 	KeepsLatest, Deletes bool
-	// LateTags names the side output for the late records of each input, or is "".
-	LateTags [2]string
 }
 
 // ArrivalTimes names the operator list that an asynchronous operator stores only with Calls.RetriesLater.

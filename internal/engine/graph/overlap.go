@@ -3,82 +3,39 @@ package graph
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
-// This file finds aggregates over results that share records: those of overlapping windows, and running results.
-// The functions of the user are opaque, so a job that could well be right as written gets no warning.
+// This file has the rules for results that share records: those of overlapping windows, and running results; see
+// repeats.go.
 
 // runningKinds are the kinds of operators whose result replaces the previous result of its key.
 var runningKinds = []string{"running-aggregate", "running-top", "reduce"}
 
-// These expressions find an aggregator in a Kind, also as a member of agg.Fields or agg.Pair. Snapshots store the
-// Kind, so its syntax is stable. Repetitions do not change the other aggregators of package agg, such as a maximum,
-// a last record or a ranking of one. A function of the user may handle them itself.
-var (
-	sumKind       = memberKind(`sum(-wrapping|-float)?([,) ]|$)`)
-	rankingKind   = memberKind(`(ranking|top)\(([2-9]|\d\d+)[,)]`)
-	statisticKind = memberKind(`(count|avg|variance)([,) ]|$)|quantile\(`)
-)
-
-// memberKind matches at the start of "KIND", of the members in "pair(KIND,KIND)", and in "fields(NAME: KIND LAYOUT)".
-func memberKind(expr string) *regexp.Regexp { return regexp.MustCompile(`(^|[(,]|: )(` + expr + `)`) }
-
-// overlapWarnings names the aggregates that count a record again in each of the results that have a property.
-func (g *Graph) overlapWarnings(shareRecords func(results) bool) (warnings []string) {
-	for _, n := range g.Nodes {
-		if n.Aggregator == "" {
-			continue
-		}
-		for _, from := range inputsThat(shareRecords, n, map[results]bool{}) {
-			if from.areMiscountedBy(n) && !from.areSeparatedBy(n) && from.allReach(n) {
-				warnings = append(warnings, fmt.Sprintf("%s: %s %q %s", site(n), kind(n), n.Label(), from.overlaps(n)))
-			}
-		}
-	}
-	return warnings
-}
-
-// allReach reports whether the results have a path to a node on which no operator can drop any. A filter may pass only
-// one result of each key, such as the first total above a limit or the last result of a cumulative window.
-func (r results) allReach(to *Node) bool {
-	return slices.ContainsFunc(to.Inputs, func(e Edge) bool {
-		passesAll := e.Tag == "" && (e.From.Kind == "map" || e.From.Asynchronous)
-		return r == results{e.From, e.Tag} || passesAll && r.allReach(e.From)
-	})
-}
-
 // overlap reports whether the output has the results of windows that share records.
-func (r results) overlap() bool { return r.areOfWindows() && r.Windows.overlap() }
-
-func (w *Windows) overlap() bool {
-	spec := w.Assigner.Spec()
-	return w.Assigner.Size() > w.Assigner.Slide() || spec.Length > spec.Step
+func (r results) overlap() bool {
+	if !r.areOfAllFirings() {
+		return false
+	}
+	w := r.Windows.Assigner
+	return w.Size() > w.Slide() || w.Spec().Length > w.Spec().Step
 }
 
 // areRunning reports whether each result of the output replaces the previous result of its key.
 func (r results) areRunning() bool { return r.tag == "" && slices.Contains(runningKinds, r.Kind) }
 
-// areMiscountedBy reports whether the aggregator of a node is wrong if it receives several results of one key.
+// areMiscountedBy reports whether the aggregator of a node is wrong if it receives several results of one key. Their
+// number or their average is a common statistic.
 func (r results) areMiscountedBy(to *Node) bool {
-	switch {
-	// The function of Reduce need not accumulate: it may fill in missing fields. Only a ranking lists a key twice anyway.
-	case r.Kind == "reduce" && !rankingKind.MatchString(to.Aggregator):
-		return false
-	case sumKind.MatchString(to.Aggregator): // Whatever the key is, a record is in several of the summands.
-		return true
-	case rankingKind.MatchString(to.Aggregator): // A ranking within one key lists the peaks of that key.
-		return !hasSameKeys(r.Node, to)
-	case !statisticKind.MatchString(to.Aggregator) || keyType(r.Node) == keyType(to):
-		return false // The average or the number of the results of one key is a common statistic.
-	}
-	// So is that of all moving results in a longer period, such as the alerts of an hour. The mistake is to
-	// repeat the overlapping windows.
-	return r.areRunning() || to.Windows != nil && to.Windows.overlap()
+	// Whatever the key is, a record is in several of the summands. But the function of Reduce need not accumulate: it
+	// may fill in missing fields.
+	sumsAgain := to.sums() && r.Kind != "reduce"
+	// A ranking within one key lists the peaks of that key.
+	listsAgain := to.ranks() && !hasSameKeys(r.Node, to)
+	return sumsAgain || listsAgain
 }
 
 // areSeparatedBy reports whether the windows or the keys of a node can keep the results of one key apart.
@@ -91,7 +48,7 @@ func (r results) areSeparatedBy(to *Node) bool {
 }
 
 // interval returns the time between two results of a key, or 0 if they have no fixed times.
-func (r results) interval() (shortest time.Duration) {
+func (r results) interval() time.Duration {
 	if r.Windows != nil {
 		if r.Windows.Assigner.Spec().Calendar() {
 			return r.Windows.length()
@@ -99,12 +56,16 @@ func (r results) interval() (shortest time.Duration) {
 		return time.Duration(r.Windows.Assigner.Slide()) * time.Millisecond
 	}
 	// A running result has the time of its record, which may be the result of a window.
-	for i, from := range inputsThat(results.areOfWindows, r.Node, map[results]bool{}) {
-		if i == 0 || from.interval() < shortest {
-			shortest = from.interval()
+	var intervals []time.Duration
+	for _, from := range upstream(r.Node, func(n *Node) bool { return !n.Stateful || n.Asynchronous }) {
+		if from.areOfWindows() {
+			intervals = append(intervals, from.interval())
 		}
 	}
-	return shortest
+	if len(intervals) == 0 {
+		return 0
+	}
+	return slices.Min(intervals)
 }
 
 // length returns the length of the longest window, apart from changes of the clocks, or 0 if there is no limit.
@@ -121,11 +82,14 @@ func (w *Windows) length() time.Duration {
 	return time.Duration(w.Assigner.Size()) * time.Millisecond
 }
 
-// overlaps says why an aggregate counts a record several times, and names the remedy.
-func (r results) overlaps(to *Node) string {
+// overlapMistake implements repetition.mistake.
+func (r results) overlapMistake(to *Node) string {
+	if !r.areMiscountedBy(to) || r.areSeparatedBy(to) {
+		return ""
+	}
 	const latest = "keep the latest result of each key with table.Latest, and aggregate that table with table.GroupBy"
 	if r.areRunning() {
-		return fmt.Sprintf("counts every result of %q, although each replaces the previous result of its key; %s",
+		return fmt.Sprintf("it counts every result of %q, although each replaces the previous result of its key; %s",
 			r.Label(), latest)
 	}
 	remedy := latest
@@ -133,7 +97,7 @@ func (r results) overlaps(to *Node) string {
 		remedy = fmt.Sprintf("aggregate them in tumbling windows of %v, which hold one result of each key, "+
 			"or give %q windows that do not overlap", r.interval(), r.Label())
 	}
-	return fmt.Sprintf("counts several results of each key of %q, whose windows overlap; %s", r.Label(), remedy)
+	return fmt.Sprintf("it counts several results of each key of %q, whose windows overlap; %s", r.Label(), remedy)
 }
 
 // keyType returns the type of the keys of a node, or nil.
@@ -145,7 +109,7 @@ func keyType(n *Node) reflect.Type {
 }
 
 // hasSameKeys reports whether two nodes have the same key function, or both have no keys. It takes two closures of
-// one function literal for the same function, which can only omit a warning.
+// one function literal for the same function, which can only omit a refusal.
 func hasSameKeys(a, b *Node) bool {
 	if t := keyType(a); t == nil || t != keyType(b) {
 		return false

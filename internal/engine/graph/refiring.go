@@ -2,86 +2,71 @@ package graph
 
 import (
 	"fmt"
-	"slices"
 
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
-// aggregatingKinds are the kinds of operators that count each of their records, also one that should replace another.
-var aggregatingKinds = []string{"aggregate", "running-aggregate", "running-top", "reduce"}
+// This file has the rules for the results of windows that fire more than once; see repeats.go.
 
-// refiringWarnings names the aggregates that would count anything but the latest result of each window.
-func (g *Graph) refiringWarnings() (warnings []string) {
-	for _, n := range g.Nodes {
-		if !slices.Contains(aggregatingKinds, n.Kind) {
-			continue
-		}
-		for _, from := range inputsThat(results.refire, n, map[results]bool{}) {
-			for _, problem := range []string{from.repetitions(n), from.lateUpdates(n)} {
-				if problem != "" {
-					warnings = append(warnings, fmt.Sprintf("%s: %s %q %s", site(n), kind(n), n.Label(), problem))
-				}
-			}
-		}
-	}
-	return warnings
+// refire reports whether the output has results that replace earlier ones.
+func (r results) refire() bool { return r.areOfAllFirings() && r.Windows.Refires }
+
+// merge reports whether a result can replace those of other windows. Sessions in processing time only grow.
+func (r results) merge() bool {
+	return hasEventTimeWindows(r.Node) && r.Windows.Assigner.Spec().Kind == windowkind.Session
 }
 
-// results is an output of a node.
-type results struct {
-	*Node
-	tag string
-}
-
-// refire reports whether the output has the results of windows with Refires.
-func (r results) refire() bool { return r.areOfWindows() && r.Windows.Refires }
-
-// areOfWindows reports whether the output has the results of windows, as opposed to their late or bad records.
-func (r results) areOfWindows() bool {
-	if r.Windows == nil {
-		return false
-	}
-	_, hasFailures := r.Failures.Outputs[r.tag]
-	return r.tag == "" || (!hasFailures && !slices.Contains(r.Windows.LateTags[:], r.tag))
-}
-
-func (r results) areRetracted() bool { return r.Windows.Retracts && r.tag == "" }
-
-// inputsThat returns the results that have a property and reach n through operators without state. An operator with
-// state may remove the repetitions itself.
-func inputsThat(has func(results) bool, n *Node, seen map[results]bool) (found []results) {
-	for _, e := range n.Inputs {
-		from := results{e.From, e.Tag}
-		if seen[from] {
-			continue
-		}
-		seen[from] = true
-		if has(from) {
-			found = append(found, from)
-		} else if e.Tag == "" && (!from.Stateful || from.Asynchronous) {
-			found = append(found, inputsThat(has, e.From, seen)...)
-		}
-	}
-	return found
-}
-
-func hasEventTimeWindows(n *Node) bool {
-	return n.Windows != nil && n.Windows.Assigner.Spec().EventTime()
-}
-
-// repetitions says why an aggregate counts replaced results and names the remedy, or returns "".
-func (r results) repetitions(to *Node) string {
-	keepsLatest := to.Windows != nil && to.Windows.KeepsLatest
-	if r.areRetracted() {
-		if keepsLatest && !to.Windows.Deletes {
-			return fmt.Sprintf("keeps the retractions of %q as records; pass it stream.DeleteWhen too", r.Label())
-		}
+// refiringMistake implements repetition.mistake.
+func (r results) refiringMistake(to *Node) string {
+	switch {
+	case to.Role == Sink:
+		return r.obsoleteRows(to)
+	case !to.sums() && !to.ranks() && !to.hasStatistic():
 		return ""
+	case r.Windows.Retracts:
+		return r.keptRetractions(to)
 	}
+	return r.countedAgain(to)
+}
+
+// obsoleteRows is the mistake of a sink that keeps the rows of replaced results. A retraction can cancel or delete
+// such a row.
+func (r results) obsoleteRows(sink *Node) string {
+	const upsert = "upsert the rows with postgres.UpsertInto in postgres.MultiSink, or with postgres.UpsertSink"
+	retract := fmt.Sprintf("pass stream.Retract to %q, and delete the rows of the retractions, as postgres.DeleteWhen does",
+		r.Label())
+	switch writes := sink.writes(); {
+	case r.Windows.Retracts:
+	case writes == ability.Inserts && r.merge():
+		return fmt.Sprintf("it inserts a row for every result of %q, whose sessions can fire again and merge; %s; also %s",
+			r.Label(), upsert, retract)
+	case writes == ability.Inserts:
+		return fmt.Sprintf("it inserts a row for every result of %q, whose windows can fire more than once; %s",
+			r.Label(), upsert)
+	case writes == ability.Upserts && r.merge():
+		return fmt.Sprintf("it keeps the rows of the sessions of %q that fire and then merge; %s", r.Label(), retract)
+	}
+	return ""
+}
+
+// keptRetractions is the mistake of an aggregate that takes a retraction for a result. Without stream.LatestBy, a sum
+// can subtract it, but a ranking cannot.
+func (r results) keptRetractions(to *Node) string {
+	canStandAlone := r.merge() || r.Windows.LosesResults
+	switch {
+	case to.keepsLatest() && canStandAlone && !to.Windows.Deletes:
+		return fmt.Sprintf("it keeps the retractions of %q as records; pass it stream.DeleteWhen too", r.Label())
+	case !to.keepsLatest() && to.ranks():
+		return fmt.Sprintf("it ranks the retractions of %q as records; rank in event-time windows with stream.LatestBy "+
+			"and stream.DeleteWhen", r.Label())
+	}
+	return ""
+}
+
+// countedAgain is the mistake of an aggregate that also counts the results which later ones replace.
+func (r results) countedAgain(to *Node) string {
 	retract := fmt.Sprintf("pass stream.Retract to %q", r.Label())
-	if r.tag != "" {
-		retract = "emit them to the main output and " + retract
-	}
 	andDelete := fmt.Sprintf("%s, and stream.LatestBy with stream.DeleteWhen to %q", retract, to.Label())
 	var remedy string
 	switch {
@@ -89,26 +74,19 @@ func (r results) repetitions(to *Node) string {
 		remedy = "wrap their trigger in window.Purging, so that each record is in only one result"
 	case !hasEventTimeWindows(to):
 		remedy = retract + " and subtract the retracted results, or aggregate in event-time windows with stream.LatestBy"
-	case r.Windows.Assigner.Spec().Kind == windowkind.Session:
+	case r.merge():
 		remedy = "sessions merge, so " + andDelete
-	case r.Windows.Deletes:
-		remedy = "a window whose records are all deleted may have no result that replaces the earlier one, so " + andDelete
-	case !keepsLatest:
+	case r.Windows.LosesResults:
+		remedy = "a window whose records are all deleted has no result that replaces the earlier one, so " + andDelete
+	case !to.keepsLatest():
 		remedy = fmt.Sprintf("pass stream.LatestBy to %q, so that a later result replaces the earlier one", to.Label())
 	default:
 		return ""
 	}
-	return fmt.Sprintf("counts every result of %q, whose windows can fire more than once; %s", r.Label(), remedy)
+	if hasEventTimeWindows(to) && to.Windows.Lateness < r.Windows.Lateness {
+		remedy += fmt.Sprintf(", and give it stream.AllowedLateness of at least %v", r.Windows.Lateness)
+	}
+	return fmt.Sprintf("it counts every result of %q, whose windows can fire more than once; %s", r.Label(), remedy)
 }
 
-// lateUpdates is like repetitions, for an aggregate that takes replacements but closes its windows before the last.
-func (r results) lateUpdates(to *Node) string {
-	if !hasEventTimeWindows(to) || to.Windows.Lateness >= r.Windows.Lateness {
-		return ""
-	}
-	if !to.Windows.KeepsLatest && !r.areRetracted() {
-		return ""
-	}
-	return fmt.Sprintf("can drop the updated results of %q as late; pass it stream.AllowedLateness with at least %v",
-		r.Label(), r.Windows.Lateness)
-}
+func (n *Node) keepsLatest() bool { return n.Windows != nil && n.Windows.KeepsLatest }

@@ -25,6 +25,8 @@ func (g *Graph) Validate() error {
 	v.afterRetries(g.Nodes)
 	for _, n := range g.Nodes {
 		v.eventTime(n)
+		v.repeats(n, refiring, overlapping)
+		v.intended(n)
 		if n.Parallelism < 0 {
 			v.at(n, "parallelism %d: it must be at least 1", n.Parallelism)
 		}
@@ -33,11 +35,18 @@ func (g *Graph) Validate() error {
 	return errors.Join(append(v.errs, untimed...)...)
 }
 
-// Warnings returns what is legal but likely a mistake: results that nothing
-// consumes, which is right for an operator with side effects of its own, and event
-// time that cannot advance, which is right for a job that is drained. It also names
-// aggregates that count a record several times, options without effect, and the hidden fields of
-// stored types. See also StreamingWarnings.
+// ValidateStreaming returns the further mistakes of a job that does not run in batch mode. In that mode a running
+// aggregate emits only one result per key, which replaces nothing.
+func (g *Graph) ValidateStreaming() error {
+	v := &validation{}
+	for _, n := range g.Nodes {
+		v.repeats(n, running)
+	}
+	return errors.Join(v.errs...)
+}
+
+// Warnings returns what is legal but likely a mistake: results that nothing consumes, which is right for an operator
+// with side effects of its own, options without effect, and the hidden fields of stored types.
 func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
@@ -53,13 +62,8 @@ func (g *Graph) Warnings() []string {
 		}
 	}
 	_, untimed := g.missingTimestamps()
-	return slices.Concat(g.BuildWarnings, out, g.eventTimeWarnings(), untimed,
-		g.refiringWarnings(), g.overlapWarnings(results.overlap), g.connectorWarnings(), g.operatorWarnings())
+	return slices.Concat(g.BuildWarnings, out, untimed, g.connectorWarnings(), g.operatorWarnings())
 }
-
-// StreamingWarnings returns the further warnings of a job that does not run in batch mode. In that mode a running
-// aggregate emits only one result per key, which replaces nothing.
-func (g *Graph) StreamingWarnings() []string { return g.overlapWarnings(results.areRunning) }
 
 // connectorWarnings returns the warnings of the sources and sinks.
 func (g *Graph) connectorWarnings() (out []string) {
@@ -128,6 +132,15 @@ func (v *validation) addf(format string, args ...any) {
 // at adds a problem of a node.
 func (v *validation) at(n *Node, format string, args ...any) {
 	v.addf("%s: %s %q: %w", site(n), kind(n), n.Label(), fmt.Errorf(format, args...))
+}
+
+// intended refuses stream.Intended on a node that no check could refuse without it.
+func (v *validation) intended(n *Node) {
+	applies := n.Aggregator != "" || n.Role == Sink || n.EventTime == UsesEventTime
+	if n.Intended && !applies {
+		v.at(n, "stream.Intended is an option of aggregates, sinks and operators that need event time; "+
+			"pass it to the operator that was refused")
+	}
 }
 
 func (v *validation) roles(nodes []*Node) {

@@ -242,6 +242,7 @@ func (t *Task) inputTime() error {
 		t.noteInputTime(wm)
 		return nil
 	}
+	wm = t.delayed(wm)
 	// The final watermark can precede the end of the inputs, as from a source without event time. It would make the
 	// results of waiting records and of held timers late, so releaseFinalWatermark decides when it passes.
 	isFinal := wm > t.wm && wm == math.MaxInt64
@@ -250,6 +251,14 @@ func (t *Task) inputTime() error {
 		t.finalPending = true
 	}
 	return t.eventTime(wm, idle)
+}
+
+// delayed applies graph.Node.InputDelay to a watermark of the inputs.
+func (t *Task) delayed(wm int64) int64 {
+	if t.Head == nil || wm == math.MaxInt64 {
+		return wm
+	}
+	return max(wm, math.MinInt64+t.Head.InputDelay) - t.Head.InputDelay
 }
 
 // beforeFinalWatermark returns the event time while the final watermark is held back. It includes the

@@ -83,8 +83,8 @@ func (t timeRoutes) through(s *graph.Stage) (routes []inputtime.Route) {
 		for _, r := range t.routes[e.From] {
 			r.Shuffled = r.Shuffled || e.Partition != graph.Forward
 			r.Replaced = r.Replaced || head.IsTimeOrigin()
-			r.MinDelay += head.WatermarkDelay
-			r.MaxDelay += head.WatermarkDelay
+			r.MinDelay += head.InputDelay + head.WatermarkDelay
+			r.MaxDelay += head.InputDelay + head.WatermarkDelay
 			routes = inputtime.Merge(routes, r)
 		}
 	}

@@ -23,7 +23,7 @@ type Spec struct {
 	Kind Kind
 	// Processing is true if the windows follow the wall clock.
 	Processing bool
-	// Partial is true if incomplete windows fire at the end of the input.
+	// Partial is true if incomplete count windows fire at the end of the input.
 	Partial bool
 	// Gap is the gap of sessions in milliseconds. It is 0 if GapOf, a func(any) time.Duration of a *Records,
 	// returns the gap of each record.

@@ -18,10 +18,10 @@ const defaultMaxPartialMatches = 1_000_000
 
 // spec is the declaration of the operator. All subtasks share it.
 type spec struct {
-	// program is nil if the pattern is invalid. pattern is its description.
-	program *matcher.Program
-	pattern string
-	limit   int
+	// program is nil if the pattern is invalid. pattern is its description, and template is what a stored one must fit.
+	program           *matcher.Program
+	pattern, template string
+	limit             int
 	// A tag is empty without its option.
 	lateTag, timeoutTag, shedTag string
 
@@ -66,9 +66,8 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 		c.Failf("invalid pattern: %w", err)
 	}
 	if program != nil {
-		for _, warning := range program.Warnings {
-			c.Warnf("%s", warning)
-		}
+		report(c, program)
+		s.template = p.Template()
 	}
 	s.program = program
 	s.pattern = p.String()
@@ -95,6 +94,19 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	return c.Add()
 }
 
+// report records what a valid pattern does not do as it is written.
+func report(c *declare.Call, p *matcher.Program) {
+	for _, warning := range p.Warnings {
+		c.Warnf("%s", warning)
+	}
+	if c.Intended {
+		return
+	}
+	for _, mistake := range p.Mistakes {
+		c.Failf("%s. To run the pattern as it is, pass stream.Intended()", mistake)
+	}
+}
+
 const errPatternChanged entry.Refusal = "the pattern has changed in more than its conditions and time limits; " +
 	change.Rebuild
 
@@ -112,14 +124,15 @@ func (s *spec) evolution() operator.Evolution {
 func (s *spec) changedFrom(detail string) ([]change.Note, error) {
 	storedSteps, storedLimit := matcher.CutWithin(detail)
 	steps, limit := matcher.CutWithin(s.pattern)
-	if matcher.WithoutStepLimits(steps) != matcher.WithoutStepLimits(storedSteps) {
+	template, _ := matcher.CutWithin(s.template)
+	if !matcher.Fits(matcher.WithoutStepLimits(storedSteps), matcher.WithoutStepLimits(template)) {
 		return nil, errPatternChanged
 	}
 	var notes []change.Note
 	if limit != storedLimit {
 		notes = append(notes, change.Incomplete.Notef("Within changes from %s to %s", storedLimit, limit))
 	}
-	if steps != storedSteps {
+	if !matcher.Fits(storedSteps, template) {
 		notes = append(notes, change.Incomplete.Notef("StepWithin changes from %s to %s", storedSteps, steps))
 	}
 	return notes, nil

@@ -190,6 +190,9 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		c.Describe("aggregate", s.Kind)
 	}
 	s.takeLatest()
+	if c.Valid() && c.Windows.Deletes {
+		c.Windows.LosesResults = !a.hasEmptyResult()
+	}
 	if c.Valid() && s.EmptyFor > 0 && s.construct == nil && !a.hasEmptyResult() {
 		c.Failf("EmitEmptyWindows: the aggregator %s has no result for an empty window; "+
 			"use stream.ProcessWindow, whose function is called for such a window too", s.Kind)

@@ -41,9 +41,9 @@ func TestBatchEndsWithItsWindow(t *testing.T) {
 	h.push(1, 0)
 	h.push(2, 8)
 	h.push(3, 4)
-	h.watermark(11)
-	h.Expect()
 	h.watermark(12)
+	h.Expect()
+	h.watermark(13)
 	h.push(4, 1)
 	h.Expect("k[0,13)[1 2 3]", "k[0,13)[4]")
 }

@@ -41,9 +41,9 @@ func TestW10RecordBridgesSessions(t *testing.T) {
 				h.push(at, at)
 			}
 			h.expectTimers(stream.EventTime, 1)
-			h.watermark(11)
-			h.Expect()
 			h.watermark(12)
+			h.Expect()
+			h.watermark(13)
 			h.expectTimed("k[0,13)[0 4 8]@12")
 			h.expectTimers(stream.EventTime, 0)
 		}

@@ -86,7 +86,7 @@ func TestFinalResultCanBeToldFromAnEarlyOne(t *testing.T) {
 }
 
 func TestTimingWithoutEventTime(t *testing.T) {
-	wallClock := window.Tumbling(time.Hour, window.ProcessingTime(), window.EmitPartialAtEnd())
+	wallClock := window.Tumbling(time.Hour, window.ProcessingTime())
 	for _, w := range []window.Assigner{wallClock, window.Global()} {
 		h := newRig(t, labeled[0], w, everySecond, stream.SkipUnchanged())
 		h.push(1, 1)
@@ -236,7 +236,7 @@ func TestMistakesInTheResultsOfWindows(t *testing.T) {
 		{fixed, tumbling, options{minus, stream.Trigger(window.Purging(window.CountTrigger(1)))}, "the trigger purges"},
 		{fixed, session, options{minus, stream.Trigger(window.CountTrigger(2))}, "sessions must fire at their end"},
 	} {
-		_, err := warningsOf(func(in stream.Stream[rec]) stream.Stream[string] { return c.op(in, "w", c.w, c.opts...) })
+		err := pipelineError(func(in stream.Stream[rec]) stream.Stream[string] { return c.op(in, "w", c.w, c.opts...) })
 		expectError(t, err, c.want)
 	}
 }

@@ -178,7 +178,8 @@ func (o *generalOp) Advance(wm int64, budget int) (more bool, err error) {
 	}
 	o.readClock()
 	more, err = o.Keyed.Advance(wm, budget)
-	if spec := o.spec.Windows.Spec(); !more && err == nil && wm == math.MaxInt64 && spec.Processing && spec.Partial {
+	reachedEnd := !more && err == nil && wm == math.MaxInt64
+	if reachedEnd && o.spec.Windows.Spec().Processing {
 		more, err = o.ProcessingTime(math.MaxInt64, budget)
 	}
 	if !more && wm < math.MaxInt64 {

@@ -122,7 +122,7 @@ func TestWindowsStayOpenUntilASourceWithoutEventTimeEnds(t *testing.T) {
 		opts []stream.Option
 	}{
 		{window.Count(5, window.EmitPartialAtEnd()), nil},
-		{window.Tumbling(time.Hour, window.ProcessingTime(), window.EmitPartialAtEnd()), nil},
+		{window.Tumbling(time.Hour, window.ProcessingTime()), nil},
 		{window.Global(), []stream.Option{stream.Trigger(window.EventTimeTrigger())}},
 		{window.Global(), []stream.Option{stream.Trigger(window.EarlyProcessingTime(time.Hour))}},
 	} {

@@ -102,8 +102,7 @@ func randomLife(r *rand.Rand, h rig, m *windowtest.Model, add func(rec, int64), 
 	watermark := func(to int64) {
 		h.watermark(to)
 		advance(to)
-		m.Watermark = to
-		m.Fire(0, to)
+		m.Advance(to)
 	}
 	now := int64(100)
 	watermark(now)

@@ -72,7 +72,7 @@ func TestHigherLatenessKeepsEveryKindOfWindowClosed(t *testing.T) {
 		eachOperator(t, func(t *testing.T, op operator) {
 			h := newRig(t, op, c.w, c.opts...)
 			h.push(1, 0)
-			h.watermark(9)
+			h.watermark(10)
 			h.Expect("k[0,10)[1]")
 			h = h.successor(op, c.w, append([]stream.Option{stream.AllowedLateness(time.Second)}, c.opts...)...)
 			h.push(2, 0)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
@@ -35,28 +34,24 @@ func sumOfCounts(inner window.Assigner, innerOpts ...stream.Option) operator {
 	return func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
 		parts := stream.Aggregate(stream.KeyBy(in, windowtest.KeyOf), id+"-parts", inner, agg.Count[rec](),
 			func(key string, _ window.Span, n int64) rec { return rec{Key: key, ID: n} }, innerOpts...)
-		all := stream.KeyBy(stream.Filter(parts, func(rec) bool { return true }), func(rec) string { return "all" })
+		all := stream.KeyBy(stream.Map(parts, func(part rec) rec { return part }), func(rec) string { return "all" })
 		return stream.Aggregate(all, id, w, agg.Sum(func(part rec) int64 { return part.ID }),
 			func(_ string, w window.Span, n int64) string { return fmt.Sprint(w.End, "=", n) }, opts...)
 	}
 }
 
-func warningsOf(pipeline func(stream.Stream[rec]) stream.Stream[string]) (string, error) {
-	j := new(stream.Job)
+func pipelineError(pipeline func(stream.Stream[rec]) stream.Stream[string]) error {
+	j := stream.NewJob("job")
 	stream.To(pipeline(jobtest.Script[rec](j, "in")), "out", connector.Discard[string]())
-	declared, _ := declare.Open(j)
-	g, err := declared.Build("job")
-	if err != nil {
-		return "", err
-	}
-	return strings.Join(g.Warnings(), "\n"), nil
+	_, err := j.Build()
+	return err
 }
 
 // apache/beam#18684, apache/spark#24890: a window sums the results of a window that fires more than once. One of 61
 // records is out of order, and within the allowed lateness. The job gains the option while its minute is open.
 func TestSumOfWindowsWithAllowedLatenessIsRight(t *testing.T) {
 	op := sumOfCounts(window.Tumbling(10*time.Second), stream.AllowedLateness(time.Minute))
-	h := newRig(t, op, window.Tumbling(time.Minute))
+	h := newRig(t, op, window.Tumbling(time.Minute), stream.Intended())
 	for second := range int64(61) {
 		h.push(0, second*1000)
 		h.watermark(second*1000 - 1)
@@ -70,7 +65,7 @@ func TestSumOfWindowsWithAllowedLatenessIsRight(t *testing.T) {
 	h.Expect("60000=61")
 }
 
-func TestAggregateOfRepeatedResultsIsReported(t *testing.T) {
+func TestAggregateOfRepeatedResultsIsRefused(t *testing.T) {
 	tumbling, session, late := window.Tumbling(ms), window.Session(ms), stream.AllowedLateness(ms)
 	none := stream.AllowedLateness(0)
 	for i, c := range []struct {
@@ -82,16 +77,19 @@ func TestAggregateOfRepeatedResultsIsReported(t *testing.T) {
 		{sumOfCounts(tumbling, late), none, `pass stream.LatestBy to "sum"`},
 		{sumOfCounts(tumbling, everySecond), none, `counts every result of "sum-parts"`},
 		{sumOfCounts(tumbling, everySecond), latestByKey, ""},
-		{sumOfCounts(tumbling, late), latestByKey, "stream.AllowedLateness with at least 1ms"},
+		{sumOfCounts(tumbling, late), none, "stream.AllowedLateness of at least 1ms"},
+		{sumOfCounts(tumbling, late), latestByKey, ""},
+		{sumOfCounts(tumbling, late), stream.Intended(), ""},
+		{sumOfCounts(tumbling, late, retractPart), latestByKey, ""},
 		{sumOfCounts(tumbling, late, stream.Trigger(window.Purging(window.CountTrigger(1)))), none, ""},
 		{sumOfCounts(session, late), latestByKey, `pass stream.Retract to "sum-parts"`},
 		{sumOfCounts(session, late, retractPart), late, ""},
 		{sumOfCounts(session, everySecond, retractPart), latestByKey, "pass it stream.DeleteWhen"},
 		{sumOfCounts(window.Global(), everySecond), none, "window.Purging"},
 	} {
-		got, err := warningsOf(func(in stream.Stream[rec]) stream.Stream[string] { return c.op(in, "sum", tumbling, c.opt) })
-		if err != nil || !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
-			t.Errorf("case %d: the warnings are %q and the error is %v, want %q", i, got, err, c.want)
+		err := pipelineError(func(in stream.Stream[rec]) stream.Stream[string] { return c.op(in, "sum", tumbling, c.opt) })
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("case %d: the error is %v, want %q", i, err, c.want)
 		}
 	}
 }
@@ -106,12 +104,12 @@ func TestSessionsRetractTheirPartsInTime(t *testing.T) {
 		h.AdvanceClock(time.Second)
 		h.expectTimed("k[0,10)[1]@9", "k[20,30)[2]@29")
 		h.push(3, 10)
-		h.watermark(9)
+		h.watermark(10)
 		h.expectTimed("-k[0,10)[1]@9")
-		h.watermark(29)
+		h.watermark(30)
 		h.expectTimed("-k[20,30)[2]@29", "k[0,30)[1 2 3]@29")
 		h.push(4, 28)
-		h.watermark(34)
+		h.watermark(35)
 		h.expectTimed("-k[0,30)[1 2 3]@29")
 		h.End()
 		h.expectTimed("k[0,38)[1 2 3 4]@37")
@@ -194,7 +192,7 @@ func TestLastSumsEqualThoseOfTheFinalWindows(t *testing.T) {
 			opts = append(opts, retractPart)
 		}
 		op := sumOfCounts(inner.Assigner, opts...)
-		h := newRig(t, op, outer.Assigner, append(outer.Options(), latestByKey, deletePart)...)
+		h := newRig(t, op, outer.Assigner, append(outer.Options(), latestByKey, deletePart, stream.Intended())...)
 		m := windowtest.NewModel(inner)
 		randomLife(r, h, m, func(rec, int64) {}, func(int64) {})
 		got, want := map[int64]int{}, map[int64]int{}

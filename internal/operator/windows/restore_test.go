@@ -73,7 +73,7 @@ func TestGapAndLatenessMayChange(t *testing.T) {
 		h.Expect("k[0,5)[1]")
 		h = h.successor(op, window.Session(20*ms))
 		h.push(2, 3)
-		h.watermark(22)
+		h.watermark(23)
 		h.Expect("k[0,23)[1 2]")
 	})
 }

@@ -58,6 +58,12 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 		c.Describe("allowed lateness", s.Lateness)
 		c.Failures.CheckTime = func(_ int, millis int64) error { return withTimeRemedy(w.Check(millis)) }
 	}
+	if kind.EventTime() && kind.Kind == windowkind.Session {
+		// A record at the end of a session still joins it, so the session is complete a millisecond after its last one.
+		// Delaying event time as a whole also covers triggers, the lateness and the windows downstream, and leaves the
+		// meaning of stored timers and watermarks as it is.
+		c.InputDelay = 1
+	}
 	if c.Valid() && s.FiresEarlyInEventTime() {
 		c.EventTime = graph.UsesEventTime
 		if c.Failures.CheckTime == nil {
@@ -106,7 +112,7 @@ func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) decla
 		s.lateTags[0] = c.DeclareSide("LateTo", "records", c.In[0].Records.Reflect)
 	}
 	if c.Valid() {
-		c.Windows.LateTags = s.lateTags
+		c.Windows.SelectsResults = s.construct != nil
 	}
 	if c.Valid() && s.lateTags != [2]string{} && !s.Windows.Spec().EventTime() {
 		c.Failf("a side output for late records needs event-time windows; no record is late for %v", s.Windows)

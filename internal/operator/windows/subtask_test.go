@@ -160,7 +160,7 @@ func compareWithPlainSubtask(t *testing.T, seed int) {
 	if !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
 		t.Fatalf("%s of %v:\n got %q\nwant %q", o.Name, s.Assigner, disturbed.out, plain.out)
 	}
-	if s.Partial || s.WindowsOf != nil && !s.Global && !s.Processing {
+	if s.Partial || s.WindowsOf != nil && !s.Global {
 		plain.expectNoState()
 		disturbed.expectNoState()
 	}

@@ -89,9 +89,9 @@ func TestT09ProcessingTimeWindowsAtTheEnd(t *testing.T) {
 	h := newRig(t, windowtest.AggregateFixed, window.Session(time.Hour, window.ProcessingTime()))
 	h.pushIDs(1, 2)
 	h.End()
-	h.Expect()
-	if n := h.Counter("processingTimersDropped"); n != 1 {
-		t.Errorf("processingTimersDropped is %d, want 1", n)
+	h.Expect("k[0,3600000)[1 2]")
+	if n := h.Counter("processingTimersDropped"); n != 0 {
+		t.Errorf("processingTimersDropped is %d, want 0", n)
 	}
 }
 

@@ -276,7 +276,7 @@ func TestMistakesWithAnAssigner(t *testing.T) {
 		{noWatermarks, inOrder.Align("group", time.Second), `operator "time": Align pauses splits`},
 		{noWatermarks, inOrder.Idle(0), "idle timeout 0s"},
 		{inOrder, untimed, `give operator "time" a strategy`},
-		{inOrder, noWatermarks, `the strategy of operator "time" makes no watermarks`},
+		{inOrder, noWatermarks, `never fire, because the strategy of operator "time"`},
 	} {
 		j := stream.NewJob("time")
 		stream.Print(assigned(c.strategy)(streamtest.NewSource[int64](t).Stream(j, "in", c.source)), "")

@@ -115,14 +115,8 @@ func TestEmitPartialAtEndIsAddedAtARestore(t *testing.T) {
 	}{
 		"count":         {func(o ...window.Option) window.Assigner { return window.Count(3, o...) }, []int64{6}, 54},
 		"sliding count": {func(o ...window.Option) window.Assigner { return window.SlidingCount(3, 2, o...) }, []int64{3, 9}, 54},
-		"processing time": {func(o ...window.Option) window.Assigner {
-			return window.Session(time.Hour, append(o, window.ProcessingTime())...)
-		}, nil, 60},
 	} {
 		for _, end := range []string{"suspend", "drain"} {
-			if name == "processing time" && end == "drain" {
-				continue // The drain has dropped the timers of these windows.
-			}
 			t.Run(name+"/"+end, func(t *testing.T) {
 				f := newFixture(t, 1)
 				f.put("a", 0, 1, 2, 3, 4, 50)

@@ -65,10 +65,8 @@ func compareWithWindowModel(t *testing.T, seed int, hot bool) {
 		compare(fmt.Sprint("the record ", v, " at ", ts))
 		switch n := r.IntN(60); {
 		case n < 12:
-			m.Watermark = at - delay
-			h.Watermark(time.UnixMilli(m.Watermark))
-			m.Fire(0, m.Watermark)
-			m.Sent = m.Watermark
+			h.Watermark(time.UnixMilli(at - delay))
+			m.Advance(at - delay)
 			compare(fmt.Sprint("the watermark ", m.Watermark))
 		case n < 36:
 			to := m.Now + r.Int64N(8)

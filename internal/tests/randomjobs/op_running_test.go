@@ -69,7 +69,8 @@ func drawRunning(r *rand.Rand) operator {
 		about: fmt.Sprint(form, ", time to live ", opts != nil),
 		build: func(s site) records {
 			if form == "RunningAggregate" {
-				return stream.RunningAggregate(byKey(s.in[0]), s.id, agg.Sum(record.id), numberResult, opts...)
+				anyInput := append([]stream.Option{stream.Intended()}, opts...) // The input can have results that repeat.
+				return stream.RunningAggregate(byKey(s.in[0]), s.id, agg.Sum(record.id), numberResult, anyInput...)
 			}
 			add := func(a, b record) record { return numberResult(a.Key, a.number()+b.number()) }
 			return stream.Reduce(byKey(stream.Map(s.in[0], record.derived)), s.id, add, opts...)

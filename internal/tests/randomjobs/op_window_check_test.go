@@ -84,11 +84,10 @@ func appearances(results ...record) map[int64]int {
 	return counts
 }
 
-// checkWindow checks the results of one window of the model. The watermarks decide what an early result has. They also
-// decide whether two sessions that only touch are merged, because the first can fire before the second begins.
+// checkWindow checks the results of one window of the model. The watermarks decide what an early result has.
 func (w windows) checkWindow(members, results []record, doubt int64) error {
 	onTime := len(after(doubt, members)) == len(members)
-	firesAgain := w.Trigger != nil || w.Lateness > 0 && (w.Merging || !onTime)
+	firesAgain := w.Trigger != nil || w.Lateness > 0 && !onTime
 	counts := appearances(results...)
 	var missing []record
 	for _, v := range members {
@@ -103,25 +102,13 @@ func (w windows) checkWindow(members, results []record, doubt int64) error {
 	if len(counts) > 0 {
 		return fmt.Errorf("the records %v belong to other windows", slices.Sorted(maps.Keys(counts)))
 	}
-	if !firesAgain && (onTime || !w.Merging) && overlap(results) {
-		return errors.New("the results overlap")
+	if !firesAgain && (onTime || !w.Merging) && len(results) > 1 {
+		return errors.New("it has several results")
 	}
 	if w.byCount && (w.Merging || len(missing) == 1) { // The last record of each session can be left over.
 		return nil
 	}
 	return none("records in no result", missing)
-}
-
-func overlap(results []record) bool {
-	for i, result := range results {
-		a, _ := result.window()
-		for _, other := range results[:i] {
-			if b, _ := other.window(); a.Start < b.End && b.Start < a.End {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // checkCountWindows compares what the order of arrival does not change: the sizes of the results, and how many records
@@ -146,7 +133,7 @@ func (w windows) checkProcessingTime(in, out []record) error {
 		n := len(w.WindowsOf(windowtest.Record{Gap: 1}, at))
 		fewest, most = min(fewest, n), max(most, n)
 	}
-	if !w.Partial || w.byCount { // The end of the input or of a window drops records.
+	if w.byCount { // The end of a window drops records.
 		fewest = 0
 	}
 	if w.Trigger != nil && !w.purging {

@@ -1,2 +1,2 @@
-// Package warnings tests the warnings that a job logs at its start, and tries their remedies.
+// Package warnings tests the warnings and the refusals of a job at its start, and tries their remedies.
 package warnings

@@ -4,7 +4,6 @@ package warnings
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,64 +22,8 @@ import (
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 )
-
-// siddhi-io/siddhi#1405: two or more errors in a minute should give one alert.
-func TestGreedyWithoutEffectIsReported(t *testing.T) {
-	isError, isSuccess := func(e event) bool { return e.N == 1 }, func(e event) bool { return e.N == 0 }
-	errors := pattern.Begin("a", isError)
-	run := errors.AtLeast(2).Greedy()
-	quiet := run.NotFollowedBy("end", func(event) bool { return false })
-	for name, c := range map[string]struct {
-		pattern pattern.Pattern[event]
-		lengths []int64
-		want    string
-	}{
-		"last step":       {run, []int64{2, 2, 2}, `operator "alerts": Greedy has no effect on the last step "a"`},
-		"fixed number":    {errors.Times(6).Greedy().Next("b", isSuccess), []int64{6}, "a fixed number of records"},
-		"end of the run":  {run.Next("b", isSuccess), []int64{6}, ""},
-		"end of the time": {quiet, []int64{6}, ""},
-		"limit of a step": {quiet.StepWithin(30 * time.Second), []int64{6}, ""},
-		"limit too long":  {quiet.StepWithin(time.Minute), []int64{6}, `StepWithin(1m0s) has no effect on the step`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			alerts, warnings := finish(t, func(j *stream.Job) events {
-				in := input(j, append(series("api", 0, 6), event{"api", 0, 6})...)
-				return stream.Match(stream.KeyBy(in, keyOf), "alerts", c.pattern.Within(time.Minute).SkipPastLast(),
-					func(key string, m pattern.Match[event]) event { return event{Key: key, N: int64(m.Count("a"))} })
-			})
-			wantWarning(t, warnings, c.want)
-			if !slices.EqualFunc(alerts, c.lengths, func(e event, n int64) bool { return e.N == n }) {
-				t.Errorf("got the alerts %v, want the lengths %v", alerts, c.lengths)
-			}
-		})
-	}
-}
-
-// A partial match has too few bits to remember which of so many steps Until has ended.
-func TestTooManyReservingStepsAreReported(t *testing.T) {
-	is := func(n int64) func(event) bool { return func(e event) bool { return e.N == n } }
-	for required, want := range map[int]string{-1: `too many optional steps follow the step "a"`, 16: ""} {
-		p := pattern.Begin("a", is(1))
-		for i := range 32 {
-			if i == required {
-				p = p.Next("required", is(1))
-			}
-			p = p.Next(fmt.Sprint(i), is(2)).AtLeast(0).Greedy().Until(is(3))
-		}
-		alerts, warnings := finish(t, func(j *stream.Job) events {
-			in := input(j, event{"api", 1, 0}, event{"api", 1, 1}, event{"api", 0, 2})
-			return stream.Match(stream.KeyBy(in, keyOf), "alerts", p.Next("end", is(0)).Within(time.Minute),
-				func(key string, _ pattern.Match[event]) event { return event{Key: key} })
-		})
-		wantWarning(t, warnings, want)
-		if len(alerts) != 1 {
-			t.Errorf("got the alerts %v, want one", alerts)
-		}
-	}
-}
 
 // ververica/flink-sql-cookbook#32: a job reads local times into the struct that it also uses for JSON.
 func TestZoneOfACSVFileThatMissesAFieldIsReported(t *testing.T) {

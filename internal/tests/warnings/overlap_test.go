@@ -34,10 +34,10 @@ func totals(s events) events {
 }
 
 // overAll returns an operator that aggregates all keys. The Key of a result is its text.
-func overAll[Acc, Out any](w window.Assigner, a agg.Aggregator[event, Acc, Out]) func(events) events {
+func overAll[Acc, Out any](w window.Assigner, a agg.Aggregator[event, Acc, Out], opts ...stream.Option) func(events) events {
 	return func(s events) events {
 		return stream.AggregateAll(s, "second", w, a,
-			func(w window.Span, result Out) event { return event{Key: fmt.Sprint(result), At: w.End / 1000} })
+			func(w window.Span, result Out) event { return event{Key: fmt.Sprint(result), At: w.End / 1000} }, opts...)
 	}
 }
 
@@ -52,18 +52,15 @@ func runningTop[K comparable](n int, key func(event) K) func(events) events {
 func league(event) string { return "league" }
 
 // confluentinc/kafka-tutorials#362: a user changes the one window of a ranking of counts to a sliding window.
-func TestRankingOfSlidingCountsIsReported(t *testing.T) {
+func TestRankingOfSlidingCountsIsRefused(t *testing.T) {
 	clicks := slices.Concat(series("old", 0, 50), series("home", 300, 330), series("cart", 330, 350))
-	ranking := func(w window.Assigner) ([]event, string) {
-		return finish(t, func(j *stream.Job) events {
-			return overAll(w, topFour)(sums(input(j, clicks...), "count", recent))
-		})
+	ranking := func(w window.Assigner) func(*stream.Job) events {
+		return func(j *stream.Job) events { return overAll(w, topFour)(sums(input(j, clicks...), "count", recent)) }
 	}
-	_, warnings := ranking(recent)
-	wantWarning(t, warnings, "overlap_test.go:", `"second" counts several results of each key of "count"`,
-		"tumbling windows of 1m0s")
+	wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(ranking(recent)(j)) }), "overlap_test.go:",
+		`"second": it counts several results of each key of "count"`, "tumbling windows of 1m0s")
 
-	got, warnings := ranking(minutes)
+	got, warnings := finish(t, ranking(minutes))
 	wantWarning(t, warnings)
 	if want := (event{Key: "[{home 30 360} {cart 20 360}]", At: 360}); !slices.Contains(got, want) {
 		t.Errorf("the rankings %v lack %v", got, want)
@@ -71,11 +68,11 @@ func TestRankingOfSlidingCountsIsReported(t *testing.T) {
 }
 
 // confluentinc/ksql#403: a leaderboard ranks running totals. docs/jobs/testdata/rankings has the remedy.
-func TestRankingOfRunningTotalsIsReported(t *testing.T) {
+func TestRankingOfRunningTotalsIsRefused(t *testing.T) {
 	points := slices.Concat(series("ann", 0, 30), series("bob", 30, 50), series("cyd", 50, 60))
 	build := func(j *stream.Job) events { return runningTop(3, league)(totals(input(j, points...))) }
-	_, warnings := finish(t, build)
-	wantWarning(t, warnings, "overlap_test.go:", `"second" counts every result of "totals"`, "table.Latest")
+	wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(build(j)) }), "overlap_test.go:",
+		`"second": it counts every result of "totals"`, "table.Latest")
 
 	got, warnings := finish(t, build, runner.WithOption("execution.runtime-mode", "BATCH"))
 	wantWarning(t, warnings)
@@ -84,7 +81,7 @@ func TestRankingOfRunningTotalsIsReported(t *testing.T) {
 	}
 }
 
-func TestOnlyAggregatesThatMiscountAreReported(t *testing.T) {
+func TestOnlyAggregatesThatMiscountAreRefused(t *testing.T) {
 	const overlap, replace = "whose windows overlap", "replaces the previous result"
 	windowed := func(w window.Assigner) func(events) events {
 		return func(s events) events { return sums(s, "first", w) }
@@ -113,6 +110,9 @@ func TestOnlyAggregatesThatMiscountAreReported(t *testing.T) {
 		want          string
 	}{
 		"sum":                     {sliding, overAll(hours, sum), overlap},
+		"intended sum":            {sliding, overAll(hours, sum, stream.Intended()), ""},
+		"intended sum of totals":  {totals, overAll(hours, sum, stream.Intended()), ""},
+		"sum of totals":           {totals, overAll(hours, sum), replace},
 		"sum after a filter":      {filtered, overAll(hours, sum), ""},
 		"sum after a map":         {mapped, overAll(hours, sum), overlap},
 		"sum after Reduce":        {reduced, overAll(hours, sum), ""},
@@ -138,16 +138,16 @@ func TestOnlyAggregatesThatMiscountAreReported(t *testing.T) {
 		"ranking by another key":  {sliding, runningTop(3, league), overlap},
 		"ranking by window":       {sliding, runningTop(3, func(e event) int64 { return e.At }), ""},
 		"alerts of an hour":       {filtered, overAll(hours, agg.Count[event]()), ""},
-		"active keys":             {sliding, overAll(recent, agg.Count[event]()), overlap},
+		"active keys":             {sliding, overAll(recent, agg.Count[event]()), ""},
 		"average of the same key": {sliding, averageByKey, ""},
-		"average of totals":       {totals, overAll(hours, agg.Avg(amount)), replace},
-		"variance of totals":      {totals, overAll(hours, agg.StdDev(amount)), replace},
+		"average of totals":       {totals, overAll(hours, agg.Avg(amount)), ""},
+		"variance of totals":      {totals, overAll(hours, agg.StdDev(amount)), ""},
 		"totals of each minute":   {totalsByMinute, overAll(minutes, topFour), ""},
 		"totals of an hour":       {totalsByMinute, overAll(hours, topFour), replace},
 		"function of the user":    {totals, reduced, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantWarning(t, warningsOf(t, func(j *stream.Job) { discard(c.second(c.first(input(j)))) }), c.want)
+			wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(c.second(c.first(input(j)))) }), c.want)
 		})
 	}
 }

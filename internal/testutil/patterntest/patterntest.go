@@ -168,7 +168,19 @@ func Random(r *rand.Rand) Pattern {
 			p = nested
 		}
 	}
+	if program, _ := matcher.Compile(matcher.Builder(p.Build())); program != nil && program.Mistakes != nil {
+		lastOf(p.Steps).Greedy = false // A job refuses it there.
+	}
 	return p
+}
+
+// lastOf returns the last step that is no sequence.
+func lastOf(steps []Step) *Step {
+	last := &steps[len(steps)-1]
+	if last.Sequence != nil {
+		return lastOf(last.Sequence)
+	}
+	return last
 }
 
 // withSequence returns a copy of steps in which some, at any depth, have become a sequence. It may be invalid.

@@ -140,6 +140,17 @@ func (m *Model) windowFor(key string, span window.Span) *ModelWindow {
 	return union
 }
 
+// Advance handles a watermark of the input. A record at the end of a session still joins it, so the event time of
+// sessions is a millisecond behind.
+func (m *Model) Advance(watermark int64) {
+	m.Watermark = watermark
+	if m.Merging && !m.Processing {
+		m.Watermark--
+	}
+	m.Fire(0, m.Watermark)
+	m.Sent = m.Watermark
+}
+
 // Fire fires the timers of a domain up to a time, and removes the windows that expire. The domain 0 is event time,
 // and 1 is processing time.
 func (m *Model) Fire(domain int, to int64) {
@@ -172,8 +183,8 @@ func (m *Model) Fire(domain int, to int64) {
 func (m *Model) End() {
 	m.Watermark = math.MaxInt64
 	m.Fire(0, m.Watermark)
-	m.flushing = m.Partial
-	if m.Partial {
+	m.flushing = m.Processing
+	if m.Processing {
 		m.Fire(1, math.MaxInt64)
 	}
 	for key, all := range m.arrivals {

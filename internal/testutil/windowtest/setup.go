@@ -59,7 +59,7 @@ func RandomSetupFor[T any](r *rand.Rand, gap func(T) time.Duration) (s Setup) {
 	if s.Processing {
 		opts = append(opts, window.ProcessingTime())
 	}
-	s.Partial = (s.Processing || kind == 6) && r.IntN(2) == 0
+	s.Partial = kind == 6 && r.IntN(2) == 0
 	if s.Partial {
 		opts = append(opts, window.EmitPartialAtEnd())
 	}

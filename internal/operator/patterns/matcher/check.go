@@ -109,29 +109,6 @@ func (c *checker) checkLimits(b Builder) {
 	}
 }
 
-// warningsOf names the steps on which Greedy has no effect, each with a remedy. final is true if no step can follow
-// them.
-func warningsOf(steps []Step, final bool) (warnings []string) {
-	// Snapshots store the description of the steps, so even the removal of an unused Greedy is a change.
-	const needsRebuild = "; a job that has state must then rebuild it, because a restore refuses a changed pattern"
-	for i, s := range steps {
-		isLast := final && i == len(steps)-1
-		switch {
-		case s.Sequence != nil:
-			warnings = append(warnings, warningsOf(s.Sequence, isLast && s.Max == 1)...)
-		case !s.Greedy:
-		case s.Min == s.Max:
-			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the step %q, which captures a fixed "+
-				"number of records; remove it, or repeat the step with Between or AtLeast"+needsRebuild, s.Name))
-		case isLast:
-			warnings = append(warnings, fmt.Sprintf("Greedy has no effect on the last step %q, because a match is "+
-				"emitted as soon as it is complete; add a step for the record that ends the run, or wait for a time "+
-				"limit with a final NotFollowedBy whose condition is always false"+needsRebuild, s.Name))
-		}
-	}
-	return warnings
-}
-
 // unreachableLimits names the steps whose StepWithin can never pass before the limit of the pattern, which is 0 if
 // there is none.
 func unreachableLimits(steps []Step, within time.Duration) (warnings []string) {

@@ -8,7 +8,10 @@ import (
 
 // String describes the pattern, except for its conditions and BreakTies, as the calls that build it.
 // Snapshots store the text and compare it on restore, so the text of a pattern must never change.
-func (b Builder) String() string {
+func (b Builder) String() string { return b.describe(func(Step) bool { return false }) }
+
+// describe writes optionalGreedy for the steps that satisfy isOpen.
+func (b Builder) describe(isOpen func(Step) bool) string {
 	var calls []string
 	add := func(when bool, format string, args ...any) {
 		if when {
@@ -21,14 +24,15 @@ func (b Builder) String() string {
 			method = "Begin"
 		}
 		add(s.Sequence == nil, "%s(%q)", method, s.Name)
-		add(s.Sequence != nil, "%sSequence(%v)", method, Builder{steps: s.Sequence})
+		add(s.Sequence != nil, "%sSequence(%s)", method, Builder{steps: s.Sequence}.describe(isOpen))
 		add(s.Min == s.Max && s.Min > 1, "Times(%d)", s.Min)
 		add(s.Min < s.Max && s.Max < Unbounded, "Between(%d, %d)", s.Min, s.Max)
 		add(s.Min < s.Max && s.Max == Unbounded, "AtLeast(%d)", s.Min)
 		add(s.Optional, "Optional()")
 		add(s.Inner == Next, "Consecutive()")
 		add(s.Inner == FollowedByAny, "Combinations()")
-		add(s.Greedy, "Greedy()")
+		add(s.Greedy && !isOpen(s), "Greedy()")
+		add(isOpen(s), optionalGreedy)
 		add(s.hasUntil(), "Until()")
 		add(s.Within != 0, "StepWithin(%v)", s.Within)
 	}

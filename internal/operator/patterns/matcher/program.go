@@ -21,8 +21,9 @@ type Program struct {
 	ShortestLimit int64
 	// Compare is nil, or the function by which the caller of Accept orders records with equal times.
 	Compare any
-	// Warnings names the steps that do not work as they are written, each with a remedy.
-	Warnings []string
+	// Mistakes names the steps that do not match as they are written, and Warnings the time limits that have no
+	// effect, each with a remedy. The program runs nevertheless.
+	Mistakes, Warnings []string
 
 	skip   SkipKind
 	skipTo int
@@ -80,7 +81,8 @@ func Compile(b Builder) (*Program, []error) {
 	p.hasSequences = slices.ContainsFunc(b.steps, func(s Step) bool { return s.Sequence != nil })
 	p.ShortestLimit = p.Within
 	p.Compare = b.compare
-	p.Warnings = append(warningsOf(b.steps, true), unreachableLimits(b.steps, b.within)...)
+	p.Mistakes = b.greedyMistakes()
+	p.Warnings = unreachableLimits(b.steps, b.within)
 	p.skipTo = p.StepNamed(b.skipTo)
 	p.first = u.successorsFrom(0)
 	p.final = endBit
@@ -90,8 +92,7 @@ func Compile(b Builder) (*Program, []error) {
 			p.after[i].addLimit(1<<i, s.Within)
 		}
 		if !p.after[i].assignMarks(p.Steps, i) {
-			// Such patterns are valid in released programs, so this cannot be an error.
-			p.Warnings = append(p.Warnings, fmt.Sprintf("too many optional steps follow the step %q, so Until does "+
+			p.Mistakes = append(p.Mistakes, fmt.Sprintf("too many optional steps follow the step %q, so Until does "+
 				"not end the reservations of the last ones, and matches can be lost; together they may count %d, "+
 				"and each with both Greedy and Until counts twice; make one of them required", s.Name, MaxSteps-1))
 		}

@@ -50,8 +50,11 @@ func (c *Config) storedKind(detail string) (kind string, notes []change.Note, ok
 		}
 		rest, notes = detail[:at], []change.Note{change.Info.Notef("the trigger changes from %s to %s", detail[at+len(triggerPrefix):], c.Trigger.Kind())}
 	}
+	if before, stored := strings.CutSuffix(rest, partialSuffix); stored && c.Windows.Spec().Processing {
+		rest = before + ")" // Processing-time windows fire at the end of the input with either description.
+	}
 	if c.addsPartial(rest) {
-		rest = strings.TrimSuffix(rest, ")") + c.partialSuffix()
+		rest = strings.TrimSuffix(rest, ")") + partialSuffix
 		notes = append(notes, change.Info.Notef("the windows get window.EmitPartialAtEnd"))
 	}
 	if kind, ok = strings.CutSuffix(rest, windowsPrefix+c.Windows.String()); ok {
@@ -72,14 +75,11 @@ func (c *Config) storedKind(detail string) (kind string, notes []change.Note, ok
 
 // addsPartial reports whether the windows have window.EmitPartialAtEnd, and a stored detail without its trigger lacks it.
 func (c *Config) addsPartial(detail string) bool {
-	return c.Windows.Spec().Partial && !strings.HasSuffix(detail, c.partialSuffix())
+	return c.Windows.Spec().Partial && !strings.HasSuffix(detail, partialSuffix)
 }
 
-// partialSuffix returns ",partial-at-end)" for windows with window.EmitPartialAtEnd, which is their last argument.
-func (c *Config) partialSuffix() string {
-	text := c.Windows.String()
-	return text[strings.LastIndex(text, ","):]
-}
+// partialSuffix ends the description of windows with window.EmitPartialAtEnd, which is their last argument.
+const partialSuffix = ",partial-at-end)"
 
 // NeedsEndTimers reports whether the count windows of a restored detail lack the timers that fire them at the end of
 // the input. The operator must then call SetEndTimer for each key.
