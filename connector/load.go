@@ -1,9 +1,9 @@
 package connector
 
 // LoadReporter is a Reader that knows when it has emitted its share of the source's initial load: the
-// records that existed when the job first started. stream.LoadFirst and package table wait until all
+// records that existed when the job first started. Latest joins, broadcast functions and tables wait until all
 // readers of a source have reported that. Any other reader is loaded at its end if the source is
-// bounded, and otherwise at once, with a warning.
+// bounded, and otherwise at once. A table or stream.LoadFirst then warns.
 //
 // A checkpoint stores that a source is loaded. After a restore from an earlier checkpoint all readers
 // are asked again, and may choose a later end of the load.
@@ -35,7 +35,7 @@ func InitialBacklog(reader any) (records int64, ok bool) {
 type Reloader interface{ MayReload() bool }
 
 // BacklogReporter is an optional interface of a [Source] that knows the backlog of each start: the records that
-// have arrived until that start. stream.LoadFirstAtEachStart waits for that backlog, and a scheduled run
+// have arrived until that start. Lookups wait for that backlog (see stream.LoadFirst), and a scheduled run
 // (--until-caught-up) ends with it. A scheduled run refuses any other unbounded source.
 //
 // If ReportsBacklog returns true, the [LoadReporter] of each reader may also be asked after a finished load is

@@ -24,11 +24,11 @@ type BroadcastProcessor[K comparable, In, B, Out any] interface {
 // KeyedBroadcastProcess applies a function with state to a keyed stream and a broadcast
 // stream:
 //
-//	stream.KeyedBroadcastProcess(stream.Connect(keyed, stream.Broadcast(rules)), "id", newP, stream.LoadFirst())
+//	stream.KeyedBroadcastProcess(stream.Connect(keyed, stream.Broadcast(rules)), "id", newP)
 //
 // The function may have the hooks and the state of Process. It may also declare broadcast
-// state with state.BroadcastIn. Without LoadFirst, records of the first stream can precede
-// the backlog of the broadcast stream, and the job then logs a warning.
+// state with state.BroadcastIn. At each start it reads the backlog of the broadcast stream
+// first, unless one source feeds both streams; see [LoadFirst].
 func KeyedBroadcastProcess[K comparable, In, B, Out any, P BroadcastProcessor[K, In, B, Out]](c Connected[Keyed[K, In], Stream[B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
 	return addBroadcast[K, In, B, Out](begin(id, function.BroadcastKind, opts, c.first.input(), c.second.input()), newP)
 }

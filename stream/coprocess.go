@@ -24,7 +24,7 @@ type CoProcessor[K comparable, A, B, Out any] interface {
 // The records of the two streams arrive in no particular order, so the function must handle
 // either one arriving first. Event timers follow the lower of the two watermarks, and
 // EndInput runs when both streams have ended. The constructor, the hooks, side outputs and
-// the options are those of Process. LoadFirst reads the backlog of the second stream first.
+// the options are those of Process. LoadFirst reads the backlog of the second stream first, at each start.
 func CoProcess[K comparable, A, B, Out any, P CoProcessor[K, A, B, Out]](c Connected[Keyed[K, A], Keyed[K, B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
 	call := begin(id, "co-process", opts, c.first.input(), c.second.input())
 	return Stream[Out](function.Process(call, erased.Of[Out](), newP != nil, func(r *state.Registry) function.Instance {

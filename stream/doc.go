@@ -53,7 +53,7 @@
 //   - [IntervalJoin], [LeftIntervalJoin], [RightIntervalJoin], [FullIntervalJoin]: [ExclusiveLower],
 //     [ExclusiveUpper], [KeepFirstTime], [LateFirstTo], [LateSecondTo].
 //   - [TemporalJoin], [LeftTemporalJoin]: [DeleteWhen], [LateFirstTo], [LateSecondTo].
-//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue], [LoadFirst], [LoadFirstAtEachStart].
+//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue], [LoadFirst].
 //
 // Detect a sequence of records:
 //
@@ -63,7 +63,7 @@
 //
 //   - With keys and timers, [Process], [CoProcess], [KeyedBroadcastProcess]: [TimerLimit].
 //   - Without keys: [ProcessUnkeyed], [BroadcastProcess].
-//   - Those with two inputs also take [LoadFirst] and [LoadFirstAtEachStart].
+//   - Those with two inputs also take [LoadFirst].
 //
 // # Building and running
 //

@@ -18,7 +18,7 @@ import (
 //
 // A subtask holds back event time until it gets a record, unless its input has ended or is idle, as that of a source
 // subtask without splits is. The timeouts of Idle and FollowWallClock run while the subtask waits for records, whatever
-// keeps them away, except while [LoadFirst] pauses its source or a scheduled run waits for its backlog. Without them, a
+// keeps them away, except while a [LoadFirst] or a lookup pauses its source or a scheduled run waits for its backlog. Without them, a
 // subtask also holds back event time after a pause of its input, until its next record.
 // A strategy with Align is a build error, because only a source can pause its splits.
 func AssignEventTime[T any](s Stream[T], id string, strategy watermark.Strategy[T], opts ...Option) Stream[T] {

@@ -77,7 +77,7 @@ func (p *pricing) ProcessBroadcast(ctx *stream.Ctx[string, int64], v Price) erro
 
 func owed(orders stream.Stream[Purchase], prices stream.Stream[Price]) stream.Stream[int64] {
 	both := stream.Connect(stream.KeyBy(orders, Purchase.CustomerName), stream.Broadcast(prices))
-	return stream.KeyedBroadcastProcess(both, "pricing", newPricing, stream.LoadFirst())
+	return stream.KeyedBroadcastProcess(both, "pricing", newPricing)
 }
 
 // This job bills orders at the prices of a second stream.

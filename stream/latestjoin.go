@@ -10,9 +10,10 @@ import (
 // LatestJoin joins each record of the first stream, as it arrives, with the value of its key that
 // has arrived last on the second stream:
 //
-//	stream.LatestJoin(stream.Connect(clicksByUser, profilesByUser), "profile", 24*time.Hour, enrich, stream.LoadFirst())
+//	stream.LatestJoin(stream.Connect(clicksByUser, profilesByUser), "profile", 24*time.Hour, enrich)
 //
-// It needs neither event times nor watermarks, and no record is late. Its results depend on the
+// It needs neither event times nor watermarks, and no record is late. At each start it reads the backlog
+// of the second stream first, unless one source feeds both; see [LoadFirst]. After that its results depend on the
 // order of arrival, so they can differ between runs; those of TemporalJoin do not. The id identifies
 // the state in snapshots.
 //
@@ -22,13 +23,12 @@ import (
 // both streams end, the record gives no result, and is counted in recordsUnmatched and logged. Both
 // durations may change at a restore.
 //
-// A result has the event time of its record, if the record has one. If the watermark has reached
-// that time, the result has the watermark + 1 ms instead, and is counted in resultTimesRaised. The
+// A result has the event time of its record, if the record has one. If the record has waited and the watermark has
+// reached that time, the result has the watermark + 1 ms instead, and is counted in resultTimesRaised. The
 // join passes on the lower watermark of its streams, so give a second stream without watermarks
 // watermark.NoEventTime if windows or event timers follow.
 //
-// The options are LoadFirst, LoadFirstAtEachStart, WaitForValue, DeleteWhen, RecordCodec and MigrateRecords. Without LoadFirst,
-// the job logs a warning if it joins while the second stream still has its initial backlog.
+// The options are WaitForValue, DeleteWhen, LoadFirst, RecordCodec and MigrateRecords.
 func LatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, ttl time.Duration,
 	join func(a A, latest B) Out, opts ...Option) Stream[Out] {
 	return Stream[Out](joins.Latest(begin(id, "latest-join", opts, c.first.input(), c.second.input()), ttl, joins.Inner(join), operator.ValueIn[B]))

@@ -83,7 +83,7 @@ func (o *options) build(job *stream.Job) stream.Stream[bill] {
 	ordered := stream.From(job, "orders", sample.Source(o.orders, o.rate, newOrder))
 	priced := stream.From(job, "prices", sample.Source(len(items), 0, newPrice))
 	connected := stream.Connect(stream.KeyBy(ordered, order.customer), stream.Broadcast(priced))
-	return stream.KeyedBroadcastProcess(connected, "pricing", newPricing, stream.LoadFirst())
+	return stream.KeyedBroadcastProcess(connected, "pricing", newPricing)
 }
 
 func main() {

@@ -61,8 +61,8 @@ type Node struct {
 	Asynchronous bool
 	// Load is how the operator depends on the initial load of its inputs.
 	Load Load
-	// LoadsAtEachStart extends LoadSecondFirst to the backlog of each start.
-	LoadsAtEachStart bool
+	// LoadIsOptional is true if the node does without LoadSecondFirst where that is impossible.
+	LoadIsOptional bool
 	// Lookup is true if only the records of the first input cause results. An operator after it then need
 	// not pause the sources of the second input.
 	Lookup bool

@@ -8,11 +8,11 @@ type Load uint8
 const (
 	// LoadIgnored is the default.
 	LoadIgnored Load = iota
-	// LoadWatched warns if a record of the first input precedes a part of the second input's load.
+	// LoadWatched passes on the end of the load, but the job does not require its sources to know that end.
 	LoadWatched
 	// LoadAwaited lets the operator use stage.Context.Loaded.
 	LoadAwaited
-	// LoadSecondFirst pauses the sources of the first input until the second input is loaded.
+	// LoadSecondFirst pauses the sources of the first input at each start, until the backlog of the second input is read.
 	LoadSecondFirst
 )
 
@@ -25,7 +25,7 @@ func (p *Plan) trackLoads() {
 		for _, e := range s.Inputs {
 			e.From.Load = max(e.From.Load, s.Load)
 			if e.Edge.Second {
-				e.From.Load = max(e.From.Load, min(s.Head().Load, LoadAwaited))
+				e.From.Load = max(e.From.Load, s.Head().loadOfSecond())
 			}
 		}
 	}
@@ -37,20 +37,24 @@ func (p *Plan) trackLoads() {
 	}
 }
 
+// loadOfSecond returns the Stage.Load that the node needs from its second input.
+func (n *Node) loadOfSecond() Load {
+	if n.loadsFirst() && n.LoadIsOptional {
+		return LoadWatched
+	}
+	return min(n.Load, LoadAwaited)
+}
+
 // trackBacklogs sets Stage.Backlog.
 func (p *Plan) trackBacklogs() {
 	for _, s := range slices.Backward(p.Stages) {
 		if p.Settings.ScheduledRun {
 			s.Backlog = max(s.Backlog, LoadWatched)
 		}
-		second := min(s.Head().Load, LoadWatched)
-		if s.Head().AwaitsBacklog(p.Settings.ScheduledRun) {
-			second = LoadAwaited
-		}
 		for _, e := range s.Inputs {
 			e.From.Backlog = max(e.From.Backlog, s.Backlog)
-			if e.Edge.Second {
-				e.From.Backlog = max(e.From.Backlog, second)
+			if e.Edge.Second && s.Head().loadsFirst() {
+				e.From.Backlog = LoadAwaited
 			}
 		}
 	}
@@ -63,12 +67,6 @@ func (p *Plan) trackPauses() {
 			s.StartsPaused = s.StartsPaused || e.From.StartsPaused
 		}
 	}
-}
-
-// AwaitsBacklog reports whether the node pauses its first input at each start. Every scheduled run begins
-// with a backlog on both inputs, which a continuous job would have read in their order of arrival.
-func (n *Node) AwaitsBacklog(scheduledRun bool) bool {
-	return n.loadsFirst() && (n.LoadsAtEachStart || scheduledRun)
 }
 
 // AwaitLoad plans a node as if it had LoadAwaited.
@@ -118,6 +116,17 @@ func (o loadOrder) needs(n *Node) []*Node {
 	return needed
 }
 
+// firstNeeded returns the first of the sources that the load of n needs, or nil.
+func (o loadOrder) firstNeeded(n *Node, sources []*Node) *Node {
+	needed := o.needs(n)
+	for _, s := range sources {
+		if slices.Contains(needed, s) {
+			return s
+		}
+	}
+	return nil
+}
+
 // pausedSources returns the sources that each node with LoadSecondFirst pauses.
 //
 // These are the sources of its first input, with one exception. A source keeps running if the node's load needs it, and
@@ -138,6 +147,26 @@ func pausedSources(nodes []*Node) map[*Node][]*Node {
 	return paused
 }
 
+// DropImpossibleLoads sets LoadIgnored for each node with LoadIsOptional whose load would wait for itself, as when one
+// source feeds both inputs. If two nodes would wait for each other, neither does, because the other would then miss all
+// its values.
+func (g *Graph) DropImpossibleLoads() {
+	// A node that stops loading first can make the load of a later node impossible; see pausedSources.
+	for dropped := true; dropped; {
+		dropped = false
+		paused, order := pausedSources(g.Nodes), loadOrder{}
+		for n, sources := range paused {
+			order.add(n, sources)
+		}
+		for n, sources := range paused {
+			if n.LoadIsOptional && order.firstNeeded(n, sources) != nil {
+				n.Load = LoadIgnored
+				dropped = true
+			}
+		}
+	}
+}
+
 // loads refuses a job in which a source would wait for its own load.
 func (v *validation) loads(nodes []*Node) {
 	paused, order := pausedSources(nodes), loadOrder{}
@@ -145,14 +174,13 @@ func (v *validation) loads(nodes []*Node) {
 		if !n.loadsFirst() {
 			continue
 		}
-		needed := order.needs(n)
-		i := slices.IndexFunc(paused[n], func(s *Node) bool { return slices.Contains(needed, s) })
-		if i < 0 {
+		source := order.firstNeeded(n, paused[n])
+		if source == nil {
 			order.add(n, paused[n])
 			continue
 		}
 		v.at(n, "source %q must wait until the second input is loaded, but that load depends on the same source; "+
-			"if the source is the second stream of an earlier operator, pass stream.LoadFirst() to that operator too; "+
-			"otherwise read the data twice, with a separate source and id for each input", paused[n][i].Label())
+			"if the source is the second stream of an earlier CoProcess, pass stream.LoadFirst() to that operator too; "+
+			"otherwise read the data twice, with a separate source and id for each input", source.Label())
 	}
 }

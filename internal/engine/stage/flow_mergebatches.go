@@ -70,7 +70,6 @@ func (t *Task) takeRecords(b *Rows, input int, e Element, limit int) *Rows {
 		b = free.reserve(b, limit-b.Len()) // Doubling would copy the first records several times.
 	}
 	b.addAll(more, 0, n)
-	t.checkLoadOrder(input)
 	if left := more.Len() - n; left > 0 {
 		rest := free.take(left)
 		rest.addAll(more, n, left)

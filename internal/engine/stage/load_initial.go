@@ -2,7 +2,6 @@ package stage
 
 import (
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 )
 
@@ -50,7 +49,6 @@ func (t *Task) prepareLoad() {
 	}
 	if t.Head != nil {
 		c.head = t.Head.Load
-		c.awaitsBacklog = t.Head.AwaitsBacklog(t.ScheduledRun)
 		c.ofTable = t.Head.Rows != graph.NoRows || first.Table.Prunes
 	}
 	t.ends = newLoadTracker(c)
@@ -92,30 +90,6 @@ func (t *Task) receiveEnd(input int, kind Kind) {
 		t.pauseSources(false)
 		t.releaseTimers()
 	}
-}
-
-// checkLoadOrder warns if a batch of the second input's load or backlog follows a batch of the first input, or a
-// processing-time timer.
-func (t *Task) checkLoadOrder(input int) {
-	var remedy string
-	switch t.ends.receiveBatch(input) {
-	case inOrder:
-		return
-	case timersNotHeld:
-		health.WarnOnce(t.Contexts[0].Context, "processing-time timers have fired, or waits for a value have ended, while "+
-			"the second stream still had a backlog after a restart, so results may miss values that were written in time; "+
-			"pass stream.LoadFirstAtEachStart() to hold them until that backlog is read")
-		return
-	case backlogNotAwaited:
-		remedy = "pass stream.LoadFirstAtEachStart() to read that backlog first after a restart too"
-	case pauseBypassed:
-		remedy = "the sources of the first stream are paused, but an operator after them has emitted records from its state, " +
-			"from its timers or for the second stream that it loads first"
-	case loadNotAwaited:
-		remedy = "pass stream.LoadFirst() to read that backlog first"
-	}
-	health.WarnOnce(t.Contexts[0].Context, "records of the first stream were processed while the second stream still had a backlog, "+
-		"so results may use outdated or missing values; "+remedy)
 }
 
 // passLoaded passes on the end of the load, if the load is complete and its results can be emitted.

@@ -13,8 +13,8 @@ import (
 //   - Loaded is the end of the initial load. Only sources store it in snapshots, and they send it again after a restore.
 //   - BacklogEnd is the end of what the sources hold at this start. No snapshot stores it.
 //
-// At the first start the two ends are the same. After a restore, Loaded comes at once, so that only the operators that
-// ask for it wait for the backlog.
+// At the first start the two ends are the same. After a restore, Loaded comes at once, so that views and the sinks of
+// tables do not wait for the backlog. A paused first input waits for BacklogEnd.
 
 // endPhase is the progress of one end through a task. It never decreases.
 type endPhase int32
@@ -61,8 +61,6 @@ type loadConfig struct {
 	second []bool
 	// load and backlog are those of the graph.Stage, and head is the Load of its first node.
 	load, backlog, head graph.Load
-	// awaitsBacklog is true if a paused first input waits for the second input's backlog, and not only for its load.
-	awaitsBacklog bool
 	// ofTable is true if the first operator emits a table, or prunes one. The task then forwards Loaded even if no
 	// operator waits for a load, because Loaded also follows the rows that tables repeat after a restore.
 	ofTable                bool
@@ -78,21 +76,15 @@ type loadTracker struct {
 	drained []bool
 	// paused is true while the first input waits for the second.
 	paused bool
-	// watchesOrder is true while the first operator depends on a second input that has a backlog. overtaken is true if
-	// a batch of the first input has arrived meanwhile.
-	watchesOrder, overtaken bool
-	// timersFired is true if a restored operator has fired processing-time timers meanwhile.
-	timersFired bool
 }
 
 func newLoadTracker(c loadConfig) *loadTracker {
 	return &loadTracker{
-		config:       c,
-		load:         trackedEnd{wanted: c.load != graph.LoadIgnored || c.ofTable, delivered: make([]bool, c.inputs)},
-		backlog:      trackedEnd{wanted: c.backlog != graph.LoadIgnored, delivered: make([]bool, c.inputs)},
-		drained:      make([]bool, c.inputs),
-		paused:       c.head == graph.LoadSecondFirst,
-		watchesOrder: c.head == graph.LoadWatched || c.head == graph.LoadSecondFirst,
+		config:  c,
+		load:    trackedEnd{wanted: c.load != graph.LoadIgnored || c.ofTable, delivered: make([]bool, c.inputs)},
+		backlog: trackedEnd{wanted: c.backlog != graph.LoadIgnored, delivered: make([]bool, c.inputs)},
+		drained: make([]bool, c.inputs),
+		paused:  c.head == graph.LoadSecondFirst,
 	}
 }
 
@@ -101,14 +93,10 @@ func (l *loadTracker) receive(input int, kind Kind) {
 	switch kind {
 	case Loaded:
 		l.load.deliver(input)
-		if !l.config.awaitsBacklog && l.secondHasDelivered(&l.load) {
-			l.paused = false
-		}
 	case BacklogEnd:
 		l.backlog.deliver(input)
-		if l.secondHasDelivered(&l.backlog) {
+		if l.secondIsRead() {
 			l.paused = false
-			l.watchesOrder = false
 		}
 	case Drained:
 		l.drained[input] = true
@@ -120,62 +108,14 @@ func (l *loadTracker) receive(input int, kind Kind) {
 	}
 }
 
-// secondHasDelivered reports whether all channels of the second input have delivered an end.
-func (l *loadTracker) secondHasDelivered(e *trackedEnd) bool {
+// secondIsRead reports whether all channels of the second input have delivered their backlog.
+func (l *loadTracker) secondIsRead() bool {
 	for i, second := range l.config.second {
-		if second && !e.delivered[i] {
+		if second && !l.backlog.delivered[i] {
 			return false
 		}
 	}
 	return true
-}
-
-// disorder is the reason why a batch of the second input's load or backlog has followed a batch of the first input, or
-// a timer.
-type disorder int
-
-const (
-	inOrder           disorder = iota
-	loadNotAwaited             // The operator does not pause its first input.
-	backlogNotAwaited          // It does not pause that input after a restore.
-	pauseBypassed              // An operator between the paused sources and the task has emitted records.
-	timersNotHeld              // No batch of the first input has come first, but timers have fired after a restore.
-)
-
-// fireTimers notes that processing-time timers of the first operator fire. Only after a restore can they have come due
-// while the job did not read its second input.
-func (l *loadTracker) fireTimers() { l.timersFired = l.watchesOrder && l.config.restored }
-
-// receiveBatch notes a batch of records from an input.
-func (l *loadTracker) receiveBatch(input int) disorder {
-	if !l.watchesOrder {
-		return inOrder
-	}
-	if !l.config.second[input] {
-		l.overtaken = true
-		return inOrder
-	}
-	loaded := l.load.delivered[input]
-	// Without a restore, the backlog has ended with the load.
-	endedWithLoad := loaded && !l.config.restored
-	caughtUp := l.backlog.delivered[input] || endedWithLoad
-	overtaken := l.overtaken
-	preceded := overtaken || l.timersFired
-	if caughtUp || !preceded {
-		return inOrder
-	}
-	// The further batches of the backlog do not report the same disorder again.
-	l.overtaken = false
-	l.timersFired = false
-	switch {
-	case !overtaken:
-		return timersNotHeld
-	case loaded && !l.config.awaitsBacklog:
-		return backlogNotAwaited
-	case l.config.head == graph.LoadSecondFirst:
-		return pauseBypassed
-	}
-	return loadNotAwaited
 }
 
 // loaded reports whether the end of the load has passed the chain. Any goroutine may call it.
@@ -187,8 +127,8 @@ func (l *loadTracker) loading() bool { return l.config.load != graph.LoadIgnored
 // mayEndBacklog reports whether BacklogEnd is the next end to forward. It never overtakes a load that an output awaits.
 func (l *loadTracker) mayEndBacklog() bool { return l.backlog.owed() && !l.loading() }
 
-// backlogIsAwaited reports whether an operator or the end of the run waits for the backlog. Otherwise BacklogEnd serves
-// only a warning, for which no asynchronous call is awaited.
+// backlogIsAwaited reports whether an operator or the end of the run waits for the backlog. Otherwise BacklogEnd
+// awaits no asynchronous call.
 func (l *loadTracker) backlogIsAwaited() bool {
 	return l.config.scheduledRun || l.config.backlog == graph.LoadAwaited
 }

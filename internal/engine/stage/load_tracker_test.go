@@ -9,20 +9,15 @@ import (
 )
 
 // trackerAfter returns a tracker that has received events such as "L0 E1": the element Loaded on input 0, then End on
-// input 1. B is BacklogEnd, D is Drained, and R is a batch of records. Inputs 1 and 2 lead to the second input.
-func trackerAfter(c loadConfig, events string) (l *loadTracker, last disorder) {
+// input 1. B is BacklogEnd, and D is Drained. Inputs 1 and 2 lead to the second input.
+func trackerAfter(c loadConfig, events string) *loadTracker {
 	c.inputs, c.second = 3, []bool{false, true, true}
-	l = newLoadTracker(c)
+	l := newLoadTracker(c)
 	kinds := map[byte]Kind{'L': Loaded, 'B': BacklogEnd, 'D': Drained, 'E': End}
 	for event := range strings.FieldsSeq(events) {
-		input := int(event[1] - '0')
-		if event[0] == 'R' {
-			last = l.receiveBatch(input)
-		} else {
-			l.receive(input, kinds[event[0]])
-		}
+		l.receive(int(event[1]-'0'), kinds[event[0]])
 	}
-	return l, last
+	return l
 }
 
 func TestLoadTrackerForwardsWhatAllInputsHaveDelivered(t *testing.T) {
@@ -44,7 +39,7 @@ func TestLoadTrackerForwardsWhatAllInputsHaveDelivered(t *testing.T) {
 		"only the backlog":       {loadConfig{backlog: graph.LoadWatched}, "B0 B1 B2", []Kind{BacklogEnd}, []Kind{End}},
 		"table that is not read": {loadConfig{ofTable: true}, "L0 L1 L2", []Kind{Loaded}, []Kind{End}},
 	} {
-		l, _ := trackerAfter(c.config, c.events)
+		l := trackerAfter(c.config, c.events)
 		var due []Kind
 		for range 2 { // A repeated element must not make an end due again.
 			if l.load.due() {
@@ -63,35 +58,17 @@ func TestLoadTrackerForwardsWhatAllInputsHaveDelivered(t *testing.T) {
 	}
 }
 
-func TestLoadTrackerOrdersTheInputs(t *testing.T) {
-	watches := loadConfig{head: graph.LoadWatched}
-	once := loadConfig{head: graph.LoadSecondFirst}
-	restored := loadConfig{head: graph.LoadSecondFirst, restored: true}
-	always := loadConfig{head: graph.LoadSecondFirst, restored: true, awaitsBacklog: true}
-	for name, c := range map[string]struct {
-		config   loadConfig
-		events   string
-		paused   bool
-		disorder disorder
-	}{
-		"no dependency":            {loadConfig{}, "R0 R1", false, inOrder},
-		"awaits all inputs":        {loadConfig{head: graph.LoadAwaited}, "R0 R1", false, inOrder},
-		"second input first":       {watches, "R1 R0", false, inOrder},
-		"first input first":        {watches, "R0 R1", false, loadNotAwaited},
-		"reported once":            {watches, "R0 R1 R1", false, inOrder},
-		"start":                    {once, "", true, inOrder},
-		"one channel is missing":   {once, "L0 L1", true, inOrder},
-		"loaded":                   {once, "L1 E2 R0 R1", false, inOrder},
-		"drained":                  {once, "L1 D2 E2", true, inOrder},
-		"records despite a pause":  {once, "R0 R1", true, pauseBypassed},
-		"backlog after a restore":  {restored, "L1 L2 R0 R1", false, backlogNotAwaited},
-		"channel has caught up":    {restored, "L1 L2 B1 R0 R1", false, inOrder},
-		"waits for the backlog":    {always, "L1 L2 B1", true, inOrder},
-		"records during a backlog": {always, "L1 L2 R0 R1", true, pauseBypassed},
-		"caught up":                {always, "L1 L2 B1 B2 R0 R1", false, inOrder},
+func TestLoadTrackerPausesUntilTheBacklogOfTheSecondInputIsRead(t *testing.T) {
+	for events, want := range map[string]bool{
+		"":            true,
+		"L1 L2":       true,
+		"L1 L2 B0 B1": true,
+		"L1 B1 D2 E2": true,
+		"L1 L2 B1 B2": false,
+		"L1 B1 E2":    false,
 	} {
-		if l, got := trackerAfter(c.config, c.events); l.paused != c.paused || got != c.disorder {
-			t.Errorf("%s: paused is %t and the disorder is %d, want %t and %d", name, l.paused, got, c.paused, c.disorder)
+		if l := trackerAfter(loadConfig{head: graph.LoadSecondFirst}, events); l.paused != want {
+			t.Errorf("after %q, paused is %t", events, l.paused)
 		}
 	}
 }
@@ -106,7 +83,7 @@ func TestOnlyAnAwaitedEndWaitsForAsynchronousResults(t *testing.T) {
 		"awaited backlog": {loadConfig{backlog: graph.LoadAwaited}, true},
 		"scheduled run":   {loadConfig{backlog: graph.LoadWatched, scheduledRun: true}, true},
 	} {
-		if l, _ := trackerAfter(c.config, "E0 E1 E2"); l.needsResults() != c.want {
+		if l := trackerAfter(c.config, "E0 E1 E2"); l.needsResults() != c.want {
 			t.Errorf("%s: needsResults is %t", name, !c.want)
 		}
 	}

@@ -152,8 +152,7 @@ func (t *Task) receive(ch int, e Element) error {
 	t.rejoiners[ch].observe(t.Inputs[ch], e, t.combiner.Watermark())
 	switch e.Kind {
 	case Data:
-		t.sendNotices() // Later tasks must learn that a source has woken up before they get its records.
-		t.checkLoadOrder(ch)
+		t.sendNotices()                    // Later tasks must learn that a source has woken up before they get its records.
 		if t.advancing || t.async != nil { // The pace of an Asynchronous operator is that of its results.
 			t.pacer.readAhead(e.Batch.Len())
 		} else {

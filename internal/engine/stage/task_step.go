@@ -163,9 +163,6 @@ func (t *Task) processingTime() (did bool, err error) {
 			continue
 		}
 		did = true
-		if i == 0 {
-			t.ends.fireTimers()
-		}
 		budget := t.pacer.timerBudget()
 		t.Contexts[i].enter()
 		more, err := op.ProcessingTime(wall, budget)

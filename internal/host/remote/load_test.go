@@ -25,9 +25,9 @@ func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 		rows := read(j, "table", prices)
 		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), index), stream.KeyBy(rows, index))
 		row := func(_, row record) record { return row }
-		joined := stream.LatestJoin(both, "join", stream.KeepForever, row, stream.WaitForValue(0), stream.LoadFirst())
+		joined := stream.LatestJoin(both, "join", stream.KeepForever, row, stream.WaitForValue(0))
 		again := stream.Connect(stream.KeyBy(joined, index), stream.KeyBy(rows, index))
-		joined = stream.LatestJoin(again, "again", stream.KeepForever, row, stream.WaitForValue(0), stream.LoadFirst())
+		joined = stream.LatestJoin(again, "again", stream.KeepForever, row, stream.WaitForValue(0))
 		return stream.Union(labeled(rows, "table"), labeled(joined, "joined"))
 	})
 	e := f.start()
@@ -44,14 +44,14 @@ func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 	f.wantRows("joined", records(orders.end))
 }
 
-func TestLoadFirstAtEachStartResumesTheStream(t *testing.T) {
+func TestLoadAfterARestartResumesTheStream(t *testing.T) {
 	f := newFixture(t)
 	orders, prices := newFeed(300).release(300), newFeed(300).release(300)
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		index := func(r record) int64 { return r.Index }
 		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), index), stream.KeyBy(read(j, "table", prices), index))
 		row := func(_, row record) record { return row }
-		return labeled(stream.LatestJoin(both, "join", stream.KeepForever, row, stream.WaitForValue(0), stream.LoadFirstAtEachStart()), "joined")
+		return labeled(stream.LatestJoin(both, "join", stream.KeepForever, row, stream.WaitForValue(0)), "joined")
 	})
 	f.start().finish()
 	f.wantRows("joined", records(orders.end))
@@ -93,7 +93,7 @@ func TestTimersWaitForTheLoadAfterARestore(t *testing.T) {
 		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), oneKey), stream.KeyBy(rows, oneKey))
 		counted := stream.CoProcess(both, "count", func(r *state.Registry) rowCounter {
 			return rowCounter{state.ValueIn[int64](r, "rows"), state.ProcessingTimers(r), &reports}
-		}, stream.LoadFirst())
+		})
 		return stream.Union(labeled(rows, "table"), labeled(counted, "counted"))
 	})
 	e := f.start()

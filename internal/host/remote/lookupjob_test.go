@@ -48,5 +48,5 @@ func lookUpInTable(j *stream.Job, s stream.Stream[record], rows int64) stream.St
 	both := stream.Connect(s, stream.Broadcast(read(j, "table", table)))
 	return stream.BroadcastProcess(both, "lookup", func(r *state.Registry) *tableLookup {
 		return &tableLookup{rows, state.BroadcastIn[int64, string](r, "table"), state.OperatorListIn[string](r, "log")}
-	}, stream.LoadFirst())
+	})
 }

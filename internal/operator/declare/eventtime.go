@@ -54,6 +54,9 @@ const (
 // Untimed returns the share of the time origins upstream that use watermark.NoEventTime.
 func (c *Call) Untimed() Share { return untimedSources(c.Inputs) }
 
+// Untimed is Call.Untimed for one input.
+func (in Input) Untimed() Share { return untimedSources(in.edges(false)) }
+
 func untimedSources(edges []graph.Edge) Share {
 	sources := (&graph.Node{Role: graph.Operator, Inputs: edges}).TimeOrigins()
 	all := len(sources)
@@ -79,7 +82,7 @@ func (c *Call) JoinInEventTime() {
 		return
 	}
 	for i, in := range c.In {
-		if untimedSources(in.edges(false)) == AllSources {
+		if in.Untimed() == AllSources {
 			c.Failf("the %s stream uses watermark.NoEventTime, but this join needs the watermarks of both streams; "+
 				"use a strategy such as watermark.Bounded, with Idle if the stream is often quiet, or use stream.LatestJoin", InputNames[i])
 		}

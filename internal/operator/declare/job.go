@@ -34,6 +34,7 @@ type Job struct {
 func (j *Job) Build(name string) (*graph.Graph, error) {
 	g := &graph.Graph{Job: name, Nodes: j.nodes, WireCodecs: j.wireCodecs}
 	g.BuildWarnings = j.warnings
+	g.DropImpossibleLoads()
 	errs := slices.Clone(j.errs)
 	for _, c := range j.calls {
 		errs = append(errs, c.untaken()...)

@@ -60,18 +60,17 @@ func (c *Call) TakeMigrations() (opts []state.Option) {
 	return opts
 }
 
-// TakeLoadFirst applies stream.LoadFirst and stream.LoadFirstAtEachStart.
+// LoadValuesFirst declares a lookup, which reads its second input first if the job allows that.
+func (c *Call) LoadValuesFirst() {
+	c.Load = graph.LoadSecondFirst
+	c.LoadIsOptional = true
+}
+
+// TakeLoadFirst applies stream.LoadFirst.
 func (c *Call) TakeLoadFirst() {
 	if c.TakeFlag("LoadFirst") {
 		c.Load = graph.LoadSecondFirst
-	}
-	c.TakeLoadFirstAtEachStart()
-}
-
-// TakeLoadFirstAtEachStart applies stream.LoadFirstAtEachStart.
-func (c *Call) TakeLoadFirstAtEachStart() {
-	if c.TakeFlag("LoadFirstAtEachStart") {
-		c.Load, c.LoadsAtEachStart = graph.LoadSecondFirst, true
+		c.LoadIsOptional = false
 	}
 }
 

@@ -25,13 +25,10 @@ func (l *sourceLoad) begin(c *stage.Context, source *Source) {
 	known := source.Bounded() || source.abilities().ReportsBacklog()
 	l.behind = known && c.Backlog != graph.LoadIgnored
 	l.asking = l.active || l.behind
-	if !known && l.done && c.Backlog == graph.LoadAwaited {
-		health.WarnOnce(c.Context, "the source does not report its backlog after a restart, "+
-			"so stream.LoadFirstAtEachStart does not wait for it; implement connector.BacklogReporter")
-	}
-	if source.Bounded() && c.Restore != nil && c.Restore.LoadedOnce && c.Backlog == graph.LoadAwaited {
-		health.WarnOnce(c.Context, "the source is bounded and has finished before the restore, so neither "+
-			"stream.LoadFirstAtEachStart nor a scheduled run reads it again, and changes of its data have no effect; "+
+	hasFinished := source.Bounded() && c.Restore != nil && c.Restore.LoadedOnce
+	if hasFinished && c.ScheduledRun && c.Backlog == graph.LoadAwaited {
+		health.WarnOnce(c.Context, "the source is bounded and has finished before the restore, so a scheduled run "+
+			"does not read it again, and changes of its data have no effect; "+
 			"make it unbounded, as with file.Watch and file.RereadChanged")
 	}
 	if l.awaited(c) {
@@ -41,14 +38,17 @@ func (l *sourceLoad) begin(c *stage.Context, source *Source) {
 
 // awaited reports whether an operator waits for records that the subtask has yet to read.
 func (l *sourceLoad) awaited(c *stage.Context) bool {
-	return l.active && c.Load == graph.LoadAwaited || l.behind && c.Backlog == graph.LoadAwaited
+	if c.Backlog == graph.LoadAwaited {
+		return l.active || l.behind
+	}
+	return l.active && c.Load == graph.LoadAwaited
 }
 
 // update asks the reader for its progress.
 func (l *sourceLoad) update(c *stage.Context, reader any, bounded bool) {
 	switch records, ok := connector.InitialBacklog(reader); {
 	case !ok && !bounded:
-		if l.awaited(c) {
+		if l.active && c.Load == graph.LoadAwaited {
 			health.WarnOnce(c.Context, "the source is unbounded and does not report the end of its initial load, "+
 				"so no operator waits for its backlog; implement connector.LoadReporter in its reader")
 		}

@@ -69,7 +69,7 @@ func Process(c *declare.Call, out *erased.Type, given bool, construct func(*stat
 		s.construct = construct
 	}
 	if s.broadcast {
-		c.Load = graph.LoadWatched
+		c.LoadValuesFirst()
 		if !c.In[1].IsBroadcast() {
 			c.Failf("the second stream of Connect does not go to all subtasks; wrap it in stream.Broadcast")
 		}

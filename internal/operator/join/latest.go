@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -18,6 +17,8 @@ type latestSpec struct {
 	isDeletion func(erased.Ref) bool
 	// untimed is the share of the sources that use watermark.NoEventTime.
 	untimed declare.Share
+	// followsSecond is true if only the second stream has watermarks, which say nothing about the records.
+	followsSecond bool
 	// declareValue declares the state of the second stream.
 	declareValue func(*state.Registry) operator.Value
 }
@@ -26,12 +27,13 @@ type latestSpec struct {
 // of the second stream.
 func Latest(c *declare.Call, ttl time.Duration, f Function, valueIn func(*state.Registry, string, []state.Option) operator.Value) declare.Stream {
 	f.declare(c)
-	c.Load = graph.LoadWatched
+	c.LoadValuesFirst()
 	c.TakeLoadFirst()
 	if c.TakeFlag("LateTo") {
 		c.Failf("LateTo does not apply to a latest join, for which no record is late")
 	}
 	s := &latestSpec{Function: f, untimed: c.Untimed(), isDeletion: takeDeletions(c)}
+	s.followsSecond = s.untimed == declare.SomeSources && c.In[0].Untimed() == declare.AllSources
 	life, options := newLookupSpan(c, "the time to live", ttl, time.Millisecond), f.types[1].Options()
 	if life != lookupForever {
 		options = append(slices.Clip(options), state.TTL(ttl))

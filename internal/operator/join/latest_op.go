@@ -77,7 +77,7 @@ func newLatestResults(c *stage.Context, watermark int64) latestResults {
 	return latestResults{sent: watermark, raised: c.Metrics.Counter("resultTimesRaised")}
 }
 
-// time returns the event time of the result for a record at ts.
+// time returns the event time of the result for a record at ts, which the join must not make late.
 func (r *latestResults) time(ts int64) int64 {
 	if ts > r.sent || ts == connector.NoTimestamp || r.sent >= math.MaxInt64-1 {
 		return ts
@@ -173,9 +173,9 @@ func (o *latestOp) addRecord(rows *stage.Rows, i int) error {
 	case err != nil:
 		return err
 	case found:
-		return o.emit(a, o.value, ts)
+		return o.emit(a, o.value, ts, o.spec.followsSecond)
 	case o.spec.wait == 0:
-		return o.emit(a, erased.Ref{}, ts)
+		return o.emit(a, erased.Ref{}, ts, o.spec.followsSecond)
 	}
 	if err := o.waiting.Add(o.now, ts, a); err != nil {
 		return err
@@ -199,8 +199,9 @@ func (o *latestOp) addValue(rows *stage.Rows, i int) error {
 	return o.release(math.MaxInt64, true)
 }
 
-// emit emits the result for a record. b is nil if there is no value.
-func (o *latestOp) emit(a, b erased.Ref, ts int64) error {
+// emit emits the result for a record. b is nil if there is no value. overtaken is true if the watermark may have passed
+// the record because of the join. Any other record keeps its time, so a late one stays in its window.
+func (o *latestOp) emit(a, b erased.Ref, ts int64, overtaken bool) error {
 	switch {
 	case !b.IsNil():
 		o.pairs.Found++
@@ -214,7 +215,10 @@ func (o *latestOp) emit(a, b erased.Ref, ts int64) error {
 		})
 		return nil
 	}
-	return o.emitPair(a, b, 0, ts, o.results.time(ts))
+	if overtaken {
+		return o.emitPair(a, b, 0, ts, o.results.time(ts))
+	}
+	return o.emitPair(a, b, 0, ts, ts)
 }
 
 // release ends the wait of the records that arrived up to and including a time. If hasValue is true,
@@ -230,7 +234,7 @@ func (o *latestOp) release(through int64, hasValue bool) error {
 			_, err = o.latest.Lookup(b) // The clock of the TTL does not move during a record.
 		}
 		if err == nil {
-			err = o.emit(a, b, it.Note)
+			err = o.emit(a, b, it.Note, true)
 		}
 		if err != nil {
 			return err

@@ -55,7 +55,6 @@ func Changes(c *declare.Call, t *Table, out *erased.Type, describe func(key, old
 // may be nil, and sets *result, which has the type out.
 func Enrich(c *declare.Call, t *Table, out *erased.Type, enrich func(record, row, result erased.Ref)) declare.Stream {
 	c.Load, c.Lookup = graph.LoadSecondFirst, true
-	c.TakeLoadFirstAtEachStart()
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
 		result := out.NewPadded()
 		k.open = k.countPairs

@@ -30,7 +30,7 @@ func buildBroadcast(s *stream.Job, rows int64) {
 	events := stream.KeyBy(stream.From(s, "events", datagen.Source(-1, key, datagen.Rate(50))), key)
 	found := stream.KeyedBroadcastProcess(stream.Connect(events, table), "lookup", func(r *state.Registry) *rowLookup {
 		return &rowLookup{state.BroadcastIn[int64, []byte](r, "rows")}
-	}, stream.LoadFirst())
+	})
 	stream.To(found, "out", connector.Discard[int64]())
 }
 

@@ -79,10 +79,10 @@ func (d broadcastDeadline) OnTimer(c *stream.Ctx[int, int], _ time.Time) error {
 	return d.end(c, missed)
 }
 
-type waiter func(orders, customers numbers, load stream.Option) numbers
+type waiter func(orders, customers numbers) numbers
 
 var waiters = map[string]waiter{
-	"WaitForValue": func(orders, customers numbers, load stream.Option) numbers {
+	"WaitForValue": func(orders, customers numbers) numbers {
 		result := func(_ int, customer *int) int {
 			if customer == nil {
 				return missed
@@ -90,17 +90,17 @@ var waiters = map[string]waiter{
 			return found
 		}
 		both := stream.Connect(byKey(orders), byKey(customers))
-		return stream.LeftLatestJoin(both, "wait", stream.KeepForever, result, stream.WaitForValue(patience), load)
+		return stream.LeftLatestJoin(both, "wait", stream.KeepForever, result, stream.WaitForValue(patience))
 	},
-	"CoProcess": func(orders, customers numbers, load stream.Option) numbers {
-		return stream.CoProcess(stream.Connect(byKey(orders), byKey(customers)), "wait", newDeadline, load)
+	"CoProcess": func(orders, customers numbers) numbers {
+		return stream.CoProcess(stream.Connect(byKey(orders), byKey(customers)), "wait", newDeadline, stream.LoadFirst())
 	},
-	"KeyedBroadcastProcess": func(orders, customers numbers, load stream.Option) numbers {
+	"KeyedBroadcastProcess": func(orders, customers numbers) numbers {
 		newFunction := func(r *state.Registry) broadcastDeadline {
 			return broadcastDeadline{newDeadline(r), state.BroadcastIn[int, int](r, "customers")}
 		}
 		both := stream.Connect(byKey(orders), stream.Broadcast(customers))
-		return stream.KeyedBroadcastProcess(both, "wait", newFunction, load)
+		return stream.KeyedBroadcastProcess(both, "wait", newFunction)
 	},
 }
 
@@ -110,21 +110,20 @@ type downtime struct {
 	*testing.T
 	dir, orders, customers string
 	wait                   waiter
-	load                   stream.Option
 	limit                  *ratelimit.Rate
 	// out has the results, and counted their number in each window of event time.
 	out, counted *collect.Sink[int]
 	log          *logCount
 }
 
-func afterDowntime(t *testing.T, load stream.Option, test func(*downtime)) {
+func afterDowntime(t *testing.T, test func(*downtime)) {
 	for name, wait := range waiters {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := &downtime{
-					T: t, dir: t.TempDir(), orders: t.TempDir(), customers: t.TempDir(), wait: wait, load: load,
+					T: t, dir: t.TempDir(), orders: t.TempDir(), customers: t.TempDir(), wait: wait,
 					limit: ratelimit.PerSecond(100), out: collect.NewExactlyOnce[int](), counted: collect.NewExactlyOnce[int](),
-					log: &logCount{text: "pass stream.LoadFirstAtEachStart() to hold them"},
+					log: &logCount{text: "backlog"},
 				}
 				d.write(d.orders, keys)
 				expect.NoError(t, d.start(2, untilCaughtUp).Wait())
@@ -153,7 +152,7 @@ func (d *downtime) start(parallelism int, opts ...runner.Option) *runner.Handle 
 	build := func(j *stream.Job) {
 		orders := stream.From(j, "orders", watch(d.orders), inSeconds)
 		customers := stream.From(j, "customers", ratelimit.Limit(watch(d.customers), d.limit), watermark.NoEventTime[int]())
-		results := d.wait(orders, customers, d.load)
+		results := d.wait(orders, customers)
 		stream.To(results, "out", d.out)
 		count := func(_ window.Span, n int64) int { return int(n) }
 		counts := stream.AggregateAll(results, "count", window.Tumbling(time.Hour), agg.Count[int](), count)
@@ -184,7 +183,7 @@ func (d *downtime) want(founds, misses int) {
 
 // Checkpoints complete during the load, and a stop keeps the timers for the next start.
 func TestDeadlinesWaitForTheLoadAtEachStart(t *testing.T) {
-	afterDowntime(t, stream.LoadFirstAtEachStart(), func(d *downtime) {
+	afterDowntime(t, func(d *downtime) {
 		h := d.start(3)
 		if h.Status().Checkpoints == 0 {
 			d.Error("no checkpoint has completed during the load")
@@ -201,7 +200,7 @@ func TestDeadlinesWaitForTheLoadAtEachStart(t *testing.T) {
 }
 
 func TestScheduledRunFiresTheHeldTimers(t *testing.T) {
-	afterDowntime(t, stream.LoadFirst(), func(d *downtime) {
+	afterDowntime(t, func(d *downtime) {
 		h := d.start(2, untilCaughtUp)
 		d.want(0, 0)
 		d.finishLoad()
@@ -211,7 +210,7 @@ func TestScheduledRunFiresTheHeldTimers(t *testing.T) {
 }
 
 func TestDrainFiresTheHeldTimersBeforeTheFinalWatermark(t *testing.T) {
-	afterDowntime(t, stream.LoadFirstAtEachStart(), func(d *downtime) {
+	afterDowntime(t, func(d *downtime) {
 		h := d.start(2)
 		_, err := h.DrainWithSavepoint(d.Context(), d.TempDir())
 		expect.NoError(d.T, err)
@@ -222,21 +221,8 @@ func TestDrainFiresTheHeldTimersBeforeTheFinalWatermark(t *testing.T) {
 	})
 }
 
-func TestTimersThatOvertakeTheBacklogNameTheOption(t *testing.T) {
-	afterDowntime(t, stream.LoadFirst(), func(d *downtime) {
-		d.start(2)
-		d.want(0, keys)
-		d.finishLoad()
-		if d.log.Load() == 0 {
-			d.Error("the job does not warn")
-		}
-	})
-}
-
 func TestHarnessFiresTimersAfterARestore(t *testing.T) {
-	h := streamtest.NewConnected(t, func(orders, customers numbers) numbers {
-		return waiters["WaitForValue"](orders, customers, stream.LoadFirstAtEachStart())
-	})
+	h := streamtest.NewConnected(t, waiters["WaitForValue"])
 	h.Push(0)
 	h.Rescale(2)
 	h.AdvanceClock(patience)

@@ -1,2 +1,2 @@
-// Package load tests stream.LoadFirst, the backlog of a start and scheduled runs in whole jobs.
+// Package load tests lookups, the backlog of a start and scheduled runs in whole jobs.
 package load

@@ -3,10 +3,8 @@
 package load
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -95,15 +93,15 @@ func wantAll(t *testing.T, got []int, n, version int) {
 
 func TestOperatorsLoadFirstAcrossCrashesAndRescaling(t *testing.T) {
 	for name, apply := range map[string]func(orders, prices numbers) numbers{
-		"join": func(o, p numbers) numbers { return join(o, p, stream.LoadFirst()) },
+		"join": func(o, p numbers) numbers { return join(o, p) },
 		"co-process": func(o, p numbers) numbers {
 			return stream.CoProcess(stream.Connect(byKey(o), byKey(p)), "op", newKeyedPrices, stream.LoadFirst())
 		},
 		"keyed broadcast": func(o, p numbers) numbers {
-			return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int], stream.LoadFirst())
+			return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int])
 		},
 		"broadcast": func(o, p numbers) numbers {
-			return stream.BroadcastProcess(stream.Connect(o, stream.Broadcast(p)), "op", newAllPrices[stream.NoKey], stream.LoadFirst())
+			return stream.BroadcastProcess(stream.Connect(o, stream.Broadcast(p)), "op", newAllPrices[stream.NoKey])
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,19 +129,19 @@ func (p signedPrices) Process(ctx *stream.Ctx[stream.NoKey, int], order int) err
 }
 
 // twice looks up each order in two operators in a row.
-func twice(id string, orders, first, second numbers, opts ...stream.Option) numbers {
-	signed := stream.BroadcastProcess(stream.Connect(orders, stream.Broadcast(first)), id+"-sign", newSignedPrices, opts...)
-	return stream.KeyedBroadcastProcess(stream.Connect(byKey(signed), stream.Broadcast(second)), id+"-price", newAllPrices[int], stream.LoadFirst())
+func twice(id string, orders, first, second numbers) numbers {
+	signed := stream.BroadcastProcess(stream.Connect(orders, stream.Broadcast(first)), id+"-sign", newSignedPrices)
+	return stream.KeyedBroadcastProcess(stream.Connect(byKey(signed), stream.Broadcast(second)), id+"-price", newAllPrices[int])
 }
 
 func TestOneStreamLoadsFirstForOperatorsInARow(t *testing.T) {
 	for name, apply := range map[string]func(orders, a, b numbers) numbers{
 		"one stream": func(o, a, b numbers) numbers {
 			stream.To(b, "unused", collect.New[int]())
-			return stream.Union(twice("x", o, a, a, stream.LoadFirst()), twice("y", o, a, a, stream.LoadFirst()))
+			return stream.Union(twice("x", o, a, a), twice("y", o, a, a))
 		},
 		"two streams in both orders": func(o, a, b numbers) numbers {
-			return stream.Union(twice("x", o, a, b, stream.LoadFirst()), twice("y", o, b, a, stream.LoadFirst()))
+			return stream.Union(twice("x", o, a, b), twice("y", o, b, a))
 		},
 	} {
 		for _, parallelism := range []int{1, 16} {
@@ -195,39 +193,15 @@ func TestSourcesReportTheirLoad(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			job := streamtest.Start(t, func(j *stream.Job) numbers {
-				return join(stream.FromSlice(j, "orders", below(keys), aligned), read(j), stream.LoadFirst())
+				return join(stream.FromSlice(j, "orders", below(keys), aligned), read(j))
 			}, streamtest.Parallelism(3))
 			wantAll(t, job.Next(keys), keys, versions)
 		})
 	}
 }
 
-func TestFinishedLoadIsNotRepeated(t *testing.T) {
-	orders := streamtest.NewSource[int](t)
-	prices := streamtest.NewSource[int](t)
-	gate := jobtest.NewGate()
-	defer gate.Open()
-	prices.Push(0, 10)
-	orders.Push(0)
-	job := streamtest.Start(t, func(j *stream.Job) numbers {
-		held := stream.Map(prices.Stream(j, "prices"), func(n int) int {
-			if n == 20 {
-				gate.Wait()
-			}
-			return n
-		}, stream.Parallelism(1))
-		return join(orders.Stream(j, "orders"), held, stream.LoadFirst())
-	})
-	job.Expect(2)
-	job.Stop()
-	prices.Push(20)
-	orders.Push(0)
-	job.Restore(streamtest.Parallelism(3))
-	job.Expect(2)
-}
-
 func TestHarnessKeepsTheOrderOfTheTest(t *testing.T) {
-	h := streamtest.NewConnected(t, func(o, p numbers) numbers { return join(o, p, stream.LoadFirst()) })
+	h := streamtest.NewConnected(t, func(o, p numbers) numbers { return join(o, p) })
 	h.PushSecond(0, 10)
 	h.Push(0)
 	h.Expect(2)
@@ -242,7 +216,7 @@ func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
 	out := collect.New[int]()
 	done := make(chan error)
 	job := jobtest.Job(t, embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
-		stream.To(join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate), stream.LoadFirst()), "out", out)
+		stream.To(join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate)), "out", out)
 	})
 	go func() { done <- job.Run(t.Context()) }()
 	<-gate.Reached()
@@ -257,32 +231,18 @@ func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
 	}
 }
 
-func TestJoinWithoutLoadFirstWarnsOnce(t *testing.T) {
-	for want, opts := range [][]stream.Option{{stream.LoadFirst()}, nil} {
-		var log bytes.Buffer
-		gate := jobtest.NewGate()
-		if opts != nil {
-			gate.Open()
-		}
-		jobtest.Run(t, embedded.Options{Parallelism: 3, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
-			joined := join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate), opts...)
-			stream.To(stream.Map(joined, func(n int) int { gate.Open(); return n }), "out", collect.New[int]())
-		})
-		if got := strings.Count(log.String(), "still had a backlog"); got != want {
-			t.Errorf("got %d warnings, want %d:\n%s", got, want, &log)
-		}
-	}
-}
-
 func TestMistakesAreBuildErrors(t *testing.T) {
 	for want, apply := range map[string]func(a, b numbers) numbers{
 		`source "a" must wait`: func(a, b numbers) numbers { return join(a, stream.Union(a, b), stream.LoadFirst()) },
 		`source "b" must wait`: func(a, b numbers) numbers {
 			return stream.Union(join(a, b, stream.LoadFirst()), stream.CoProcess(stream.Connect(byKey(b), byKey(a)), "op", newKeyedPrices, stream.LoadFirst()))
 		},
-		"to that operator too": func(a, b numbers) numbers { return twice("x", a, b, b) },
+		"to that operator too": func(a, b numbers) numbers {
+			priced := stream.CoProcess(stream.Connect(byKey(a), byKey(b)), "op", newKeyedPrices)
+			return join(priced, b, stream.LoadFirst())
+		},
 		`"x-price": source "b"`: func(a, b numbers) numbers {
-			signed := stream.BroadcastProcess(stream.Connect(a, stream.Broadcast(b)), "sign", newSignedPrices, stream.LoadFirst())
+			signed := stream.BroadcastProcess(stream.Connect(a, stream.Broadcast(b)), "sign", newSignedPrices)
 			return stream.KeyedBroadcastProcess(stream.Connect(byKey(stream.Union(signed, b)), stream.Broadcast(b)), "x-price", newAllPrices[int], stream.LoadFirst())
 		},
 		"LoadFirst is an option of": func(a, _ numbers) numbers { return stream.Map(a, func(n int) int { return n }, stream.LoadFirst()) },

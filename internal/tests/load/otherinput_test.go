@@ -25,12 +25,10 @@ func TestEditedFileOfPricesIsReportedAndReadWithTheRemedy(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "prices")
 	order := func(want []int, opts ...file.Option) {
 		s.put("a", 0, 0, 1)
-		h := s.start(t.Context(), func(j *stream.Job) numbers {
+		s.run(func(j *stream.Job) numbers {
 			prices := stream.From(j, "b", file.Source(path, file.JSONLines[int](), opts...))
-			return join(stream.From(j, "a", s.topic("a")), prices, stream.LoadFirstAtEachStart())
+			return join(stream.From(j, "a", s.topic("a")), prices)
 		})
-		jobtest.Await(t, "the order is priced", func() bool { return s.out.Len() == len(want) })
-		expect.NoError(t, h.Stop(t.Context()))
 		s.want(want)
 	}
 	expect.NoError(t, os.WriteFile(path, fmt.Appendln(nil, 0), 0o600))

@@ -127,24 +127,22 @@ func perTen(in numbers) numbers {
 }
 
 func TestBacklogIsReadFirstAfterDowntime(t *testing.T) {
-	broadcast := func(opts ...stream.Option) func(orders, prices numbers) numbers {
-		return func(o, p numbers) numbers {
-			return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int], opts...)
-		}
+	broadcast := func(o, p numbers) numbers {
+		return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int])
 	}
 	for name, c := range map[string]struct {
 		apply     func(orders, prices numbers) numbers
 		scheduled bool
 	}{
-		"broadcast":     {apply: broadcast(stream.LoadFirst(), stream.LoadFirstAtEachStart())},
-		"scheduled run": {apply: broadcast(stream.LoadFirst()), scheduled: true},
-		"join":          {apply: func(o, p numbers) numbers { return join(o, p, stream.LoadFirstAtEachStart()) }},
+		"broadcast":     {apply: broadcast},
+		"scheduled run": {apply: broadcast, scheduled: true},
+		"join":          {apply: func(o, p numbers) numbers { return join(o, p) }},
 		"table": {apply: func(o, p numbers) numbers {
-			return table.Enrich(byKey(o), table.Latest(byKey(p), "latest"), "op", func(_ int, price *int) int { return *price/keys + 1 }, stream.LoadFirstAtEachStart())
+			return table.Enrich(byKey(o), table.Latest(byKey(p), "latest"), "op", func(_ int, price *int) int { return *price/keys + 1 })
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeries(t, "still had a backlog")
+			s := newSeries(t, "backlog")
 			build := func(j *stream.Job) numbers {
 				return c.apply(stream.From(j, "a", s.topic("a")), stream.From(j, "b", ratelimit.Limit(s.topic("b"), ratelimit.PerSecond(20_000))))
 			}
@@ -166,48 +164,6 @@ func TestBacklogIsReadFirstAfterDowntime(t *testing.T) {
 				t.Errorf("got %d warnings", n)
 			}
 		})
-	}
-}
-
-func TestBacklogThatIsOvertakenAfterDowntimeNamesTheOption(t *testing.T) {
-	s := newSeries(t, "pass stream.LoadFirstAtEachStart()")
-	limit := ratelimit.PerSecond(1e6)
-	build := func(j *stream.Job) numbers {
-		return join(stream.From(j, "a", s.topic("a")), stream.From(j, "b", ratelimit.Limit(s.topic("b"), limit)), stream.LoadFirst())
-	}
-	s.put("b", 0, 0, keys)
-	s.run(build)
-	s.put("b", 0, keys, 2*keys)
-	s.put("a", 0, 0, keys)
-	expect.NoError(t, limit.Set(0))
-	s.start(t.Context(), build)
-	jobtest.Await(t, "the orders have not waited", func() bool { return s.out.Len() == keys })
-	s.want(slices.Repeat([]int{1}, keys))
-	expect.NoError(t, limit.Set(1e6))
-	jobtest.Await(t, "the job warns", func() bool { return s.log.Load() > 0 })
-}
-
-// Without an option, nothing waits for the backlog after a restart.
-func TestSlowCallInTheBacklogDelaysNoLaterRecord(t *testing.T) {
-	s := newSeries(t, "")
-	called := collect.New[int]()
-	build := func(j *stream.Job) numbers {
-		prices := stream.AsyncMap(stream.From(j, "b", s.topic("b")), "call", func(ctx context.Context, n int) (int, error) {
-			if n == 1 {
-				<-ctx.Done()
-			}
-			return n, ctx.Err()
-		}, stream.AsyncUnordered(), stream.AsyncTimeout(time.Hour))
-		stream.To(prices, "called", called)
-		return join(stream.From(j, "a", s.topic("a")), prices)
-	}
-	s.put("b", 0, 0, 1)
-	s.run(build, runner.WithParallelism(1))
-	s.put("b", 0, 1, 3)
-	s.start(t.Context(), build, runner.WithParallelism(1), runner.WithOption("execution.checkpointing.interval", "1 h"))
-	for n := 2; n < 20; n++ { // The end of the backlog reaches the operator before most of these records.
-		jobtest.Await(t, "the call has its result", func() bool { return slices.Contains(called.Values(), n) })
-		s.put("b", 0, n+1, n+2)
 	}
 }
 

@@ -56,41 +56,29 @@ func drawLookup(r *rand.Rand) operator {
 	for key := range int64(keys) {
 		values = append(values, record{ID: 100 + key, Key: key})
 	}
-	atEachStart := oneIn(r, 2)
-	op := operator{about: fmt.Sprint(form, ", at each start ", atEachStart), loadsFirst: true}
+	op := operator{about: form, loadsFirst: true}
 	op.build = func(s site) records {
 		first, second := s.in[0], s.load(values)
-		var opts []stream.Option
-		if atEachStart {
-			opts = append(opts, stream.LoadFirstAtEachStart())
-		} else if form != "Enrich" { // It always loads first.
-			opts = append(opts, stream.LoadFirst())
-		}
 		s.in = []records{first, second}
 		switch form {
 		case "LatestJoin":
-			return stream.LatestJoin(s.connected(), s.id, stream.KeepForever, innerPair, opts...)
+			return stream.LatestJoin(s.connected(), s.id, stream.KeepForever, innerPair)
 		case "LeftLatestJoin":
-			return stream.LeftLatestJoin(s.connected(), s.id, stream.KeepForever, leftPair, opts...)
+			return stream.LeftLatestJoin(s.connected(), s.id, stream.KeepForever, leftPair)
 		case "Enrich":
-			return table.Enrich(byKey(first), table.Latest(byKey(second), s.id+"-latest"), s.id, leftPair, opts...)
+			return table.Enrich(byKey(first), table.Latest(byKey(second), s.id+"-latest"), s.id, leftPair)
 		case "BroadcastProcess":
 			in := stream.Connect(first, stream.Broadcast(second))
-			return stream.BroadcastProcess(in, s.id, newLookup[stream.NoKey], opts...)
+			return stream.BroadcastProcess(in, s.id, newLookup[stream.NoKey])
 		}
 		in := stream.Connect(byKey(first), stream.Broadcast(second))
-		return stream.KeyedBroadcastProcess(in, s.id, newLookup[int64], opts...)
+		return stream.KeyedBroadcastProcess(in, s.id, newLookup[int64])
 	}
 	op.check = func(o outcome) error {
 		want := mapped(o.in[0], func(v record) record {
 			return record{Key: v.Key, At: v.At, Text: innerPair(v, values[v.Key]).Text}
 		})
-		// A latest join raises the time of a record that is behind the watermark.
-		raised := func(v record) record {
-			v.At = max(v.At, o.doubt+1)
-			return v
-		}
-		return same(mapped(o.out, raised), mapped(want, raised))
+		return same(o.out, want)
 	}
 	return op
 }

@@ -200,7 +200,7 @@ func TestJoinIsNotReadyWhileItLoads(t *testing.T) {
 	s := serve(t, func(j *stream.Job) {
 		both := stream.Connect(byKey(orders.Stream(j, "orders")), byKey(heldPrices(j, gate)))
 		priceOf := func(_, price int) int { return price }
-		stream.To(stream.LatestJoin(both, "join", stream.KeepForever, priceOf, stream.LoadFirst()), "out", collect.New[int]())
+		stream.To(stream.LatestJoin(both, "join", stream.KeepForever, priceOf), "out", collect.New[int]())
 	})
 	<-gate.Reached()
 	if _, err := s.Checkpoint(t.Context()); err != nil {

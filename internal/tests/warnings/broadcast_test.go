@@ -41,7 +41,7 @@ func check(payments, rules events, id string, states ...string) events {
 			b.blocked = state.BroadcastIn[string, bool](r, name)
 		}
 		return b
-	}, stream.LoadFirst())
+	})
 }
 
 // A release adds a function or a state to a stream of rules whose source resumes at its position.
