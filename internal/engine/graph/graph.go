@@ -66,6 +66,8 @@ type Node struct {
 	// Lookup is true if only the records of the first input cause results. An operator after it then need
 	// not pause the sources of the second input.
 	Lookup bool
+	// StoresValues is true for a join that keeps the records of its second input as the values of their keys.
+	StoresValues bool
 	// Rows is how the operator emits a table.
 	Rows Rows
 	// Storage describes the rows of an operator with StoredRows.

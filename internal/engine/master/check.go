@@ -69,6 +69,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 		c.Notes = append(c.Notes, change.WarningLabel+d+" is dropped because --allow-non-restored-state is set")
 	}
 	c.refuse(checkOperators(r, g))
+	c.refuse(checkLookups(r, g, o.RestoreOptions))
 	for _, n := range slices.Concat(restoreNotes(r, g, m), jsonFormNotes(r, g), tableNotes(r, g)) {
 		c.Notes = append(c.Notes, n.String())
 	}

@@ -84,7 +84,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	}
 	r, err := worker.NewRestored(from, g, o.RestoreOptions)
 	if r != nil {
-		err = errors.Join(err, checkOperators(r, g), adoptMaxParallelism(r, plan, o.MaxParallelism))
+		err = errors.Join(err, checkOperators(r, g), checkLookups(r, g, o.RestoreOptions), adoptMaxParallelism(r, plan, o.MaxParallelism))
 	}
 	if err != nil {
 		return nil, nil, recovery.AsFatal(err)

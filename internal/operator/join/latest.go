@@ -27,6 +27,7 @@ type latestSpec struct {
 // of the second stream.
 func Latest(c *declare.Call, ttl time.Duration, f Function, valueIn func(*state.Registry, string, []state.Option) operator.Value) declare.Stream {
 	f.declare(c)
+	c.StoresValues = true
 	c.LoadValuesFirst()
 	c.TakeLoadFirst()
 	if c.TakeFlag("LateTo") {

@@ -30,6 +30,7 @@ type temporalSpec struct {
 func Temporal(c *declare.Call, retention time.Duration, f Function) declare.Stream {
 	f.declare(c)
 	s := &temporalSpec{Function: f, retention: newLookupSpan(c, "the retention", retention, time.Millisecond), isDeletion: takeDeletions(c)}
+	c.StoresValues = true
 	c.JoinInEventTime()
 	c.Describe("retention", s.retention)
 	c.CheckStorable(0, f.types[0].Type)

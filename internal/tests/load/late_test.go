@@ -39,9 +39,10 @@ func (c *logCount) Write(line []byte) (int, error) {
 }
 
 // startIn runs a job with a checkpoint directory. stop takes a checkpoint and ends the job.
-func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job)) (h *runner.Handle, stop func()) {
+func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job), opts ...runner.Option) (h *runner.Handle, stop func()) {
 	t.Helper()
-	h, err := runner.Start(t.Context(), "late", build, runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir))
+	opts = append(opts, runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir))
+	h, err := runner.Start(t.Context(), "late", build, opts...)
 	expect.NoError(t, err)
 	t.Cleanup(func() { <-h.Done() })
 	return h, func() {
@@ -91,7 +92,7 @@ func TestTopicThatIsAddedAtARestore(t *testing.T) {
 			if len(added) > 0 {
 				table.Serve(table.Latest(byKey(in), "latest"), "view", view)
 			}
-		})
+		}, runner.WithAllowNonRestoredState()) // The new table lacks the row that was read before it.
 		return stop
 	}
 	stop := start() // Without a view, the snapshot has positions but no finished load.

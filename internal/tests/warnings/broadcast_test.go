@@ -97,7 +97,7 @@ func TestNewBroadcastStateIsReported(t *testing.T) {
 			discard(build(j))
 			g, err := j.Build()
 			expect.NoError(t, err)
-			found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path})
+			found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path, AllowNonRestoredState: true})
 			expect.NoError(t, err)
 			notes := strings.Join(found.Notes, "\n")
 			wantWarning(t, notes, change.IncompleteLabel+c.want)
