@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
@@ -48,6 +51,25 @@ func TestExportThatArrivesAMinuteLater(t *testing.T) {
 		}
 		f.wantCount(3*3600, h.Status().RecordsLate)
 	})
+}
+
+// The topic as a whole is written in order.
+func TestFirstRecordsOfANewPartitionCount(t *testing.T) {
+	f := newFixture(t, 1)
+	f.put("a", 0, 1)
+	h := f.start(2, func(j *stream.Job) stream.Stream[int64] { return minutes(f.from(j, "a", f.topic("a"), inOrder)) })
+	f.settle(h, 1)
+	grown, err := kadm.NewClient(f.client).UpdatePartitions(f.ctx, 2, "a")
+	f.must(err)
+	f.must(grown.Error())
+	// The fixture's client would take seconds to learn of the partition.
+	f.client, err = kgo.NewClient(kgo.SeedBrokers(f.broker.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	f.must(err)
+	t.Cleanup(f.client.Close)
+	f.put("a", 1, 59)
+	f.put("a", 0, 66)
+	f.put("a", 1, 67)
+	f.want(2)
 }
 
 // All input pauses before each file of sales. A command then keeps one subtask of the filter busy for ten seconds, so that
