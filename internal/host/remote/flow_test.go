@@ -88,7 +88,15 @@ func TestTheIntervalBoundsWatermarksOnLiveInput(t *testing.T) {
 		in.release(n)
 		e.await("the records were read", func() bool { return sent.Load() == n })
 	}
-	e.await("the watermarks in batches have fired two windows", func() bool { return fired.Load() >= 2*keys })
+	// A source's watermark returns from the master later than its records leave, so only further batches can carry it.
+	released, began := int64(305), time.Now()
+	e.await("the watermarks in batches have fired two windows", func() bool {
+		if due := time.Millisecond << ((released - 305) / 5); time.Since(began) > due { // 18 steps outlast the test.
+			released += 5
+			in.release(released)
+		}
+		return fired.Load() >= 2*keys
+	})
 	if n := e.Traffic().Elements[stage.Watermark].Frames; n > 4 {
 		t.Errorf("4 channels have carried %d watermarks in one interval", n)
 	}

@@ -17,7 +17,7 @@ import (
 // Changes are sent at these intervals, which bounds the messages per source subtask.
 const (
 	limitInterval = 20 * time.Millisecond
-	viewInterval  = 100 * time.Millisecond
+	viewInterval  = 50 * time.Millisecond
 )
 
 // alignmentChange is a call of alignment.Joiner or alignment.Member. If Group is not empty, it is Join.
@@ -134,7 +134,7 @@ func (s *sharedTime) run(ctx context.Context) {
 			source.sendLimits()
 			wanted := source.wanted || source.frontier.Followed()
 			if wanted && elapsed >= source.nextViews {
-				source.nextViews = elapsed + max(viewInterval, source.frontier.AnnounceInterval())
+				source.nextViews = elapsed + source.frontier.AnnounceInterval()
 				source.sendViews()
 			}
 		}
