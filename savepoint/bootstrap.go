@@ -226,6 +226,7 @@ func (e *editor[K, S]) group(ctx context.Context, p *plannedOperator, op *snapsh
 		return err
 	}
 	defer st.store.Close()
+	st.cur.Hold = op.Downtimes()
 	if err := fw.BeginGroup(at.group); err != nil {
 		return err
 	}

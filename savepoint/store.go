@@ -191,6 +191,7 @@ func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string
 			if err != nil {
 				return err
 			}
+			st.cur.Hold = op.Downtimes()
 			if err = st.restore(ctx, p, op, claimed, nil); err == nil {
 				err = st.visit(p.group, nil, fn)
 			}

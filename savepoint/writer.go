@@ -264,7 +264,7 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 		if err := w.operator(ctx, blobs, dir, p, &m); err != nil {
 			return fmt.Errorf("operator %q: %w", p.op.ID, err)
 		}
-		m.Operators = append(m.Operators, p.op)
+		m.Operators = append(m.Operators, w.withDowntime(p.op, m.Triggered))
 	}
 	if err := storeLists(ctx, blobs, dir, &m); err != nil {
 		return err

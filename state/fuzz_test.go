@@ -70,7 +70,7 @@ func FuzzPrune(f *testing.F) {
 		if later > 0 && later < 1000 {
 			now += later
 		}
-		left, pruneErr := field.Prune([]byte("before"), src, now)
+		left, pruneErr := field.Prune([]byte("before"), src, now, nil)
 		if pruneErr == nil && string(left[:6]) != "before" {
 			t.Fatalf("the existing bytes changed to %q", left[:6])
 		}

@@ -98,10 +98,12 @@ func (n cleanup) apply(t *cell.TTL) error {
 }
 
 // TTL gives the state a time to live of d, which must be at least a millisecond. A value expires
-// when its last access was d or longer ago. Time is measured in milliseconds of the wall clock and
-// includes the time during which the job is down. Each value, list element and map entry expires
-// separately. Expired values are removed when they are read and in the background. They are omitted
-// from snapshots, unless the snapshot shares the files of the lsm backend.
+// when its last access was d or longer ago, in milliseconds of the wall clock. Each value, list element
+// and map entry expires separately. Expired values are removed when they are read and in the background.
+// They are omitted from snapshots, unless the snapshot shares the files of the lsm backend.
+//
+// The time during which the job was down counts only once the overdue timers have fired and the backlog
+// of the start has been read; see connector.BacklogReporter.
 //
 // A time to live may be changed, enabled or disabled between runs of a job. When it is enabled, the
 // time of existing values starts at the restore.

@@ -123,7 +123,7 @@ func (f *frozen) encode() (*stored, error) {
 				return nil, fmt.Errorf("%s: %d bytes, and the format says %d", field.Name, len(b), n)
 			}
 			if field.Prune != nil {
-				if b, err = field.Prune(nil, b, f.now); err != nil {
+				if b, err = field.Prune(nil, b, f.now, nil); err != nil {
 					return nil, err
 				}
 			}

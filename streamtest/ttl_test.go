@@ -5,7 +5,6 @@ package streamtest_test
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -57,21 +56,43 @@ func TestTimeToLiveFollowsTheClock(t *testing.T) {
 	h.Expect("a[r s t] 3", "b[u] 1")
 }
 
-// The test's clock starts in 1970, so by the real clock every snapshot of a harness is decades old.
+// A harness has no backlog, so records after a restore find what the downtime has left.
 func TestDowntimeFollowsTheClock(t *testing.T) {
-	const warning = "down for longer than a time to live"
-	for downtime, want := range map[time.Duration]bool{0: false, 99 * time.Second: false, 101 * time.Second: true} {
-		logged := logs(t, func(t testing.TB) {
-			h := streamtest.Process(t, mention.key, newLately)
-			h.Push(mention{"a", "p"})
-			h.Expect("a[p] 1")
-			resumed := streamtest.StartAt(h.Now().Add(downtime))
-			h = streamtest.Process(t, mention.key, newLately, streamtest.From(h.Snapshot()), resumed)
-			h.Push(mention{"b", "p"})
-			h.Expect("b[p] 1")
-		})
-		if got := strings.Contains(logged, warning); got != want {
-			t.Errorf("after %v: warned is %v, want %v:\n%s", downtime, got, want, logged)
-		}
+	for downtime, want := range map[time.Duration]string{99 * time.Second: "a[p q] 2", 100 * time.Second: "a[q] 1"} {
+		h := streamtest.Process(t, mention.key, newLately)
+		h.Push(mention{"a", "p"})
+		h.Expect("a[p] 1")
+		h = streamtest.Process(t, mention.key, newLately, streamtest.From(h.Snapshot()), streamtest.StartAt(h.Now().Add(downtime)))
+		h.Push(mention{"a", "q"})
+		h.Expect(want)
 	}
+}
+
+// reminder emits the text of a record after 50 minutes. The time to live only guards against leaks.
+type reminder struct {
+	text   state.Value[string]
+	timers state.Timers
+}
+
+func newReminder(r *state.Registry) *reminder {
+	return &reminder{state.ValueIn[string](r, "text", state.TTL(time.Hour)), state.ProcessingTimers(r)}
+}
+
+func (r *reminder) Process(ctx *stream.Ctx[string, string], v mention) error {
+	return errors.Join(r.text.Set(v.Text), r.timers.Set(ctx.ProcessingTime().Add(50*time.Minute)))
+}
+
+func (r *reminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
+	text, err := r.text.Get()
+	ctx.Emit(text)
+	return err
+}
+
+func TestOverdueTimerFindsTheStateThatWasAliveAtItsTime(t *testing.T) {
+	h := streamtest.Process(t, mention.key, newReminder)
+	h.Push(mention{"a", "p"})
+	h.AdvanceClock(45 * time.Minute)
+	h = streamtest.Process(t, mention.key, newReminder, streamtest.From(h.Snapshot()), streamtest.StartAt(h.Now().Add(20*time.Minute)))
+	h.AdvanceClock(time.Hour)
+	h.Expect("p")
 }

@@ -63,6 +63,7 @@ func (k *Keyed) BeginBatch(rows *stage.Rows, times []int64) error {
 
 // Count is the part of BeginBatch that accounts for the records. No batch may be in progress.
 func (k *Keyed) Count(rows *stage.Rows, times []int64) {
+	k.endDowntime()
 	k.leaveTier(rows.Keys.Len)
 	k.CountIn(rows.Keys.Len)
 	latest := k.Observe(times)

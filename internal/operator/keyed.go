@@ -65,6 +65,7 @@ type Keyed struct {
 	guard *timerGuard
 	// maxEventTime is the highest event time of the records of this attempt.
 	maxEventTime int64
+	downtime     downtimeHold
 	// Flush publishes tallies and pairs. pairs is nil unless the operator is a join.
 	tallies []*stage.Tally
 	pairs   *Pairs
@@ -89,6 +90,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	if r := k.states.registry; r != nil {
 		r.BindGroups(groupsOf(c), c.MaxParallelism)
 	}
+	k.holdExpiry()
 	k.main, err = openStore(c, k.keys, &k.Cursor, k.states, &diversion{keyed: k})
 	k.store = k.main
 	if err != nil {
@@ -270,6 +272,7 @@ func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	keyed := newKeyedPart(k.store, k.keys.format, raw)
 	k.addByTime(keyed.Frozen)
 	part := stage.Part{Keyed: keyed, Unkeyed: snapshot.Unkeyed{MaxEventTime: k.storedMaxEventTime()}}
+	part.Downtimes = k.storedDowntimes()
 	if k.eventTimers {
 		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()
 	}

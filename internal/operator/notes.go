@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/base/humanize"
@@ -104,19 +103,6 @@ func (f *Factory) Warnings() (warnings []string) {
 		}
 	}
 	return warnings
-}
-
-// ShortestTTL returns the state with the shortest time to live among those that op has stored with times. ttl is 0 if
-// there is none.
-func (f *Factory) ShortestTTL(op *snapshot.Operator) (name string, ttl time.Duration) {
-	for _, field := range f.states.all() {
-		stored, _ := storedState(op, field.Name)
-		own := time.Duration(field.Lifetime) * time.Millisecond
-		if stored.TTL && own > 0 && (ttl == 0 || own < ttl) {
-			name, ttl = field.Name, own
-		}
-	}
-	return name, ttl
 }
 
 // RestoreNotes implements stage.RestoreNoter.

@@ -48,6 +48,9 @@ func (k *Keyed) FireTimers(upTo int64, budget int) (fired int, more bool, err er
 	fired, more, err = k.store.AdvanceEventTime(upTo, budget, k.fire)
 	k.endTimers(more)
 	k.running = noUserCode
+	if !more && upTo >= k.Watermark {
+		k.releaseExpiry()
+	}
 	return fired, more, err
 }
 
@@ -89,6 +92,7 @@ func (k *Keyed) EndInput() error {
 
 // beginTimers prepares fireTimer for the timers of a domain up to a time.
 func (k *Keyed) beginTimers(domain entry.Domain, upTo int64) {
+	k.endDowntime()
 	k.domain = domain
 	k.running = keyedCode
 	k.Context.Current.InTimer = true

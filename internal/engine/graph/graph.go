@@ -117,6 +117,8 @@ type Node struct {
 	AlignDrift time.Duration
 	// JoinsInEventTime is true if the operator keeps the records of two inputs until its watermark has passed them.
 	JoinsInEventTime bool
+	// UsesReadUntil is true if the operator calls stage.Context.ReadUntil.
+	UsesReadUntil bool
 	// KeyFunction is the function that the user has passed to KeyBy for the first input, or nil.
 	KeyFunction any
 	// Aggregator is the Kind of the aggregator of a window or of a running aggregate, or "".

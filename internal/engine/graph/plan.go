@@ -40,6 +40,9 @@ type Stage struct {
 	Load Load
 	// Backlog is like Load, for the backlog of this start. In a scheduled run it is at least LoadWatched.
 	Backlog Load
+	// PrecedesTTL is true if an operator in or after the stage has state with a time to live. SendsReadUntil is true if
+	// an operator after the stage has UsesReadUntil.
+	PrecedesTTL, SendsReadUntil bool
 	// Pauses are the sources that the head pauses if it has LoadSecondFirst.
 	Pauses []*Node
 	// StartsPaused is true if the head is among the Pauses of any stage, or reads from such a source.
@@ -123,6 +126,7 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 	p.connect(home)
 	p.trackLoads()
 	p.trackBacklogs()
+	p.trackExpiry()
 	for n, sources := range pausedSources(g.Nodes) {
 		home[n].Pauses = sources
 		for _, source := range sources {

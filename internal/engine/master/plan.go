@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
@@ -24,9 +23,6 @@ type PlanOptions struct {
 	// ByStage, if it is not nil, selects graph.Graph.PlanScalable or, with Fused, graph.Graph.PlanFused.
 	ByStage map[string]int
 	Fused   bool
-	// Now is the time of the restore by the job's clock, which a test harness controls. If it is zero, the real clock
-	// applies.
-	Now time.Time
 	worker.RestoreOptions
 }
 
@@ -111,7 +107,6 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
 	}
-	warnOfExpiredState(r, g, from, cmp.Or(o.Now, time.Now()), log)
 	for _, note := range jsonFormNotes(r, g) {
 		log.Warn("state stays JSON, as in the restored snapshot", "snapshot", from.ID, "note", note.Text)
 	}

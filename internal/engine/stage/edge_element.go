@@ -32,12 +32,15 @@ const (
 	Drained
 	// Withdrawn precedes records for which no restored watermark holds; see Context.WithdrawRestoredTime.
 	Withdrawn
-	// BacklogEnd follows the backlog of this start, and Loaded. End implies it, except after Drained.
+	// BacklogEnd follows the backlog of this start, and Loaded. End implies it, except after Drained. Its Time is
+	// Context.BacklogTime.
 	BacklogEnd
 	// Notices carries changes in the status of the sources; see time_notices.go.
 	Notices
 	// Unpaused announces that no source of the channel waits for a load any more; see load_unpause.go.
 	Unpaused
+	// ReadUntil follows all records that were written to the sources before Time on the wall clock; see expiry.go.
+	ReadUntil
 )
 
 // Element is what travels through a channel, in order.

@@ -18,6 +18,8 @@ func (s *endless) OnActive(func())                     {}
 func (s *endless) NextProcessingTime() (int64, bool)   { return 0, false }
 func (s *endless) Loaded() bool                        { return true }
 func (s *endless) Released() (int64, bool)             { return 0, false }
+func (s *endless) ReadUntil(now int64) int64           { return now }
+func (s *endless) OwnTime() int64                      { return math.MinInt64 }
 func (s *endless) BacklogRead() bool                   { return true }
 func (s *endless) Pending() bool                       { return s.polls < s.rest }
 func (s *endless) Watermark(int64, bool) (int64, bool) { return math.MinInt64, false }

@@ -26,6 +26,8 @@ func (*burst) Close() error                        { return nil }
 func (*burst) Flush() error                        { return nil }
 func (*burst) Loaded() bool                        { return false }
 func (*burst) Released() (int64, bool)             { return 0, false }
+func (*burst) ReadUntil(now int64) int64           { return now }
+func (*burst) OwnTime() int64                      { return math.MinInt64 }
 func (*burst) BacklogRead() bool                   { return false }
 func (*burst) Pending() bool                       { return false }
 func (*burst) NextProcessingTime() (int64, bool)   { return math.MaxInt64, false }

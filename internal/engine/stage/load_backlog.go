@@ -45,7 +45,7 @@ func (t *Task) passBacklogEnd(now time.Time) (did bool, err error) {
 			return false, nil
 		}
 		t.endSourceBacklog()
-		if t.ScheduledRun {
+		if t.endsBacklogLast() {
 			// The last watermark of the backlog must precede its end, or the run would stop with windows open. It may
 			// begin an advance, so the end waits for a later step.
 			return true, t.sourceWatermark(now)
@@ -56,18 +56,18 @@ func (t *Task) passBacklogEnd(now time.Time) (did bool, err error) {
 	if resultsComeFirst || t.endsAfterResults() {
 		return false, nil
 	}
-	if t.ScheduledRun && t.assignsWatermarks() && t.assigner.changed {
+	if t.endsBacklogLast() && t.assignsWatermarks() && t.assigner.changed {
 		return true, t.assignWatermark(now)
 	}
 	// The run owes the timers and retries that were due when the backlog arrived. Later ones do not count, or a periodic
 	// timer could keep the run from ending.
-	if t.ScheduledRun && t.hasWorkDueAt(t.backlogArrivedAt) {
+	if t.endsBacklogLast() && t.hasWorkDueAt(t.backlogArrivedAt) {
 		return false, nil
 	}
 	if err := t.each(Operator.Flush); err != nil {
 		return false, err
 	}
-	t.control(Element{Kind: BacklogEnd})
+	t.control(t.backlogEnd())
 	t.backlogForwarded()
 	return true, nil
 }
@@ -85,6 +85,9 @@ func (t *Task) hasTimerAt(wall int64) bool {
 
 func (t *Task) backlogForwarded() {
 	t.ends.backlog.advance(forwarded)
+	for _, f := range t.catchUp.afterBacklog {
+		f()
+	}
 	if t.ScheduledRun {
 		t.warnOfQuietInput()
 		t.OnCaughtUp()

@@ -45,6 +45,7 @@ func (t *Task) prepareLoad() {
 		load:         first.Load,
 		backlog:      first.Backlog,
 		scheduledRun: t.ScheduledRun,
+		holdsExpiry:  t.holdsExpiry(),
 		restored:     first.Restore != nil,
 	}
 	if t.Head != nil {

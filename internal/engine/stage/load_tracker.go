@@ -65,6 +65,8 @@ type loadConfig struct {
 	// operator waits for a load, because Loaded also follows the rows that tables repeat after a restore.
 	ofTable                bool
 	scheduledRun, restored bool
+	// holdsExpiry is the result of Task.holdsExpiry.
+	holdsExpiry bool
 }
 
 // loadTracker decides when a task forwards the two ends, and how long its first input stays paused. It has no clock and
@@ -130,7 +132,7 @@ func (l *loadTracker) mayEndBacklog() bool { return l.backlog.owed() && !l.loadi
 // backlogIsAwaited reports whether an operator or the end of the run waits for the backlog. Otherwise BacklogEnd
 // awaits no asynchronous call.
 func (l *loadTracker) backlogIsAwaited() bool {
-	return l.config.scheduledRun || l.config.backlog == graph.LoadAwaited
+	return l.config.scheduledRun || l.config.holdsExpiry || l.config.backlog == graph.LoadAwaited
 }
 
 // needsResults reports whether an end is due that must follow the results of all asynchronous calls.

@@ -101,6 +101,11 @@ type Source interface {
 	// BacklogRead reports whether they have emitted the backlog of this start. In a scheduled run, it also waits
 	// until Watermark would return the event time after that backlog.
 	BacklogRead() bool
+	// ReadUntil follows a poll that has left nothing to emit. It returns a time of the wall clock before which all that
+	// was written to the subtask's splits has been emitted, or math.MinInt64.
+	ReadUntil(now int64) int64
+	// OwnTime returns the event time of the subtask's own splits, or math.MinInt64 if they have none.
+	OwnTime() int64
 	// Event delivers what the enumerator sent.
 	Event(e SourceEvent) error
 	// Watermark returns the source's event time and whether the source is idle. now is a monotonic

@@ -145,6 +145,10 @@ type Restore struct {
 	Watermark *int64
 	// MaxEventTime is the maximum over the old subtasks, nil if it is unknown.
 	MaxEventTime *int64
+	// Downtimes are those after which the operator has yet to catch up. The last is the current one, and has no end.
+	Downtimes snapshot.Downtimes
+	// ReadUntil is the result of snapshot.Operator.ReadUntil.
+	ReadUntil *int64
 	// Interrupted is true if every subtask must resume an advance to Watermark.
 	Interrupted bool
 	// Expiry bounds the expired event-time windows of all old subtasks.

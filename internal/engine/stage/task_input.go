@@ -29,6 +29,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 		// Unlike a drain, the end of the source completes its load and its backlog.
 		t.ends.load.advance(arrived)
 		t.endSourceBacklog()
+		t.passReadUntil(math.MaxInt64)
 		return worked, t.beginClosing()
 	}
 	// A source that runs empty sends its watermark at once, so that results do not wait for the interval. A lingering
@@ -48,6 +49,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 	// The watermark may have begun an advance, which must continue without a wait.
 	ranEmpty := st == connector.Nothing || st == connector.Held
 	if ranEmpty && !t.advancing {
+		t.askReadUntil()
 		return noInput, nil
 	}
 	return worked, nil
@@ -182,8 +184,13 @@ func (t *Task) receive(ch int, e Element) error {
 	case Notices:
 		t.notices.unsent = t.combiner.Notify(ch, *e.Notices, t.notices.unsent)
 		return t.inputTime()
-	case Loaded, BacklogEnd, Drained:
+	case BacklogEnd:
+		t.catchUp.backlogTime = max(t.catchUp.backlogTime, e.Time)
 		t.receiveEnd(ch, e.Kind)
+	case Loaded, Drained:
+		t.receiveEnd(ch, e.Kind)
+	case ReadUntil:
+		t.receiveReadUntil(ch, e.Time)
 	case Unpaused:
 		t.unpause()
 	case Withdrawn:

@@ -27,6 +27,10 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if latest, exact := snapshot.MaxEventTime(op.Subtasks); exact {
 		out.MaxEventTime = &latest
 	}
+	if op.HasTTL() {
+		out.Downtimes = op.Downtimes(snapshot.Downtime{From: r.meta.Triggered, To: math.MaxInt64})
+		out.ReadUntil = op.ReadUntil()
+	}
 	if n.IsTimeOrigin() {
 		out.Source, out.SourcesDiffer = op, !r.sourcesKnown || r.sourceRemoved
 	}

@@ -103,6 +103,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		Settings: w.cfg.Plan.Settings, Batch: w.cfg.Batch, Now: w.cfg.Now,
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
 		OnCaughtUp: w.cfg.OnCaughtUp, Room: c.Room,
+		PrecedesTTL: s.stage.PrecedesTTL, SendsReadUntil: s.stage.SendsReadUntil,
 	}
 	task.Topology = w.timeRoutes.topology(s.stage, c.Producers)
 	task.Origin = w.timeRoutes.origins[s.stage]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector/funcsource"
 	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
@@ -47,6 +48,24 @@ func TestAQueueIsAcknowledgedAcrossProcesses(t *testing.T) {
 	if len(e.Failures()) != 1 {
 		t.Errorf("the job has failed with %v, want the one injected failure", e.Failures())
 	}
+}
+
+// The records have no event time, so Dedupe forgets only by what the source reports.
+func TestDedupeForgetsAcrossProcesses(t *testing.T) {
+	f := newFixture(t)
+	queue := funcsource.Receive(func(ctx context.Context, emit funcsource.Emit[record]) error {
+		for backoff.Sleep(ctx, 10*time.Millisecond) {
+			if err := emit(func(context.Context) error { return nil }, recordAt(0)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		byIndex := stream.KeyBy(stream.From(j, "in", queue), func(r record) int64 { return r.Index })
+		return stream.Dedupe(byIndex, "distinct", time.Millisecond)
+	})
+	f.start().awaitRows("", 2)
 }
 
 func TestSendIsRefusedAcrossProcesses(t *testing.T) {

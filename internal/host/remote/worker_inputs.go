@@ -135,7 +135,7 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 	switch e.Kind {
 	case stage.Data:
 		return q.pushBatches(edge.codec, payload, size)
-	case stage.Watermark:
+	case stage.Watermark, stage.ReadUntil, stage.BacklogEnd:
 		f := frame.Parse(payload)
 		e.Time, err = f.Int(), f.Err()
 	case stage.CheckpointBarrier:
@@ -146,8 +146,7 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 		}
 	case stage.Notices:
 		e.Notices, err = parseNotices(payload)
-	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.BacklogEnd,
-		stage.Unpaused:
+	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.Unpaused:
 	default:
 		err = frame.ErrMalformed
 	}

@@ -3,11 +3,13 @@
 // # Tests
 //
 // The first command runs the tests beside the operator. The second compares it with a model, and the third checks that
-// its state stays bounded. The last suite, which other operators share, has its stored snapshots and build errors.
+// its state stays bounded. The fourth has downtime and backlogs. The last suite, which other operators share, has
+// stored snapshots and build errors.
 //
 //	go test ./internal/operator/dedupe
 //	go test ./internal/tests/operators -run Dedupe
 //	go test -tags long ./internal/tests/age -run Dedupe
+//	go test -tags long ./internal/tests/downtime
 //	go test -tags long ./internal/tests/aggregates
 package dedupe
 
@@ -62,13 +64,21 @@ func Add(c *declare.Call, ttl time.Duration) declare.Stream {
 		c.EventTime, c.Failures.CheckTime = graph.UsesEventTime, operator.RequireTime(errNoTime)
 	}
 	c.ResultsHaveKeys = true
-	c.Keyed(c.In[0].Records, func() operator.Stateful { return &dedupeOp{spec: s} })
+	c.UsesReadUntil = !s.eventTime
+	c.Keyed(c.In[0].Records, s.newOperator)
 	s.lateTag = c.DeclareLate()[0]
 	if s.lateTag != "" && !s.eventTime {
 		c.Failf("no record is late on the wall clock; add DedupeInEventTime or remove LateTo")
 	}
 	c.Factory.SetEvolution(s.evolution())
 	return c.Add()
+}
+
+func (s *spec) newOperator() operator.Stateful {
+	if s.eventTime {
+		return &eventTimeOp{spec: s}
+	}
+	return &wallClockOp{ttl: s.ttl}
 }
 
 func (s *spec) evolution() operator.Evolution {
@@ -90,9 +100,9 @@ func (s *spec) changedFrom(detail string) ([]change.Note, error) {
 	return []change.Note{change.Info.Notef("the time to live shrinks from %v to %v", stored, s.ttl)}, nil
 }
 
-// dedupeOp is the operator of Dedupe. Its Watermark, which snapshots store, is that of its input less
+// eventTimeOp is the operator of Dedupe in event time. Its Watermark, which snapshots store, is that of its input less
 // the allowed lateness. It never decreases, so a raised lateness admits no duplicate of a forgotten key.
-type dedupeOp struct {
+type eventTimeOp struct {
 	operator.Keyed
 	spec       *spec
 	filter     *filter
@@ -100,23 +110,21 @@ type dedupeOp struct {
 	late       operator.Late
 }
 
-func (o *dedupeOp) DeclareStates(r *state.Registry) (operator.States, error) {
+func (o *eventTimeOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.filter = o.spec.newFilter(r)
 	o.In[0].Receive = o.receive
 	o.OnTimer = o.onTimer
 	// A record after the watermark need not wait for overdue timers: it is too far from the times
 	// that they remove.
-	o.Windowed = o.spec.eventTime
+	o.Windowed = true
 	return operator.RegistryStates(r), nil
 }
 
-func (o *dedupeOp) Open(c *stage.Context) error {
+func (o *eventTimeOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
 	o.duplicates = c.Tally(health.Duplicate).Exported()
-	if o.spec.eventTime {
-		o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s",
-			"stream.AllowedLateness, or stream.LateTo")
-	}
+	o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s, so the original of "+
+		"a duplicate was forgotten", "stream.AllowedLateness, or stream.LateTo")
 	if _, changed := o.ChangedDetail("passed"); err != nil || !changed {
 		return err
 	}
@@ -129,10 +137,10 @@ func (o *dedupeOp) Open(c *stage.Context) error {
 }
 
 // Announce implements stage.Interruptible.
-func (o *dedupeOp) Announce(wm int64) { o.Keyed.Announce(o.spec.lessLateness(wm)) }
+func (o *eventTimeOp) Announce(wm int64) { o.Keyed.Announce(o.spec.lessLateness(wm)) }
 
 // Advance implements stage.Operator.
-func (o *dedupeOp) Advance(wm int64, budget int) (more bool, err error) {
+func (o *eventTimeOp) Advance(wm int64, budget int) (more bool, err error) {
 	return o.Keyed.Advance(o.spec.lessLateness(wm), budget)
 }
 
@@ -143,7 +151,7 @@ func (s *spec) lessLateness(wm int64) int64 {
 	return operator.Shift(wm, -s.lateness)
 }
 
-func (o *dedupeOp) receive(b *stage.Rows) error {
+func (o *eventTimeOp) receive(b *stage.Rows) error {
 	if err := o.BeginBatch(b, b.Times); err != nil {
 		return err
 	}
@@ -154,11 +162,9 @@ func (o *dedupeOp) receive(b *stage.Rows) error {
 		var first bool
 		var err error
 		switch {
-		case !o.spec.eventTime:
-			first, err = o.filter.firstOnWallClock()
 		case ts == connector.NoTimestamp:
 			err = errNoTime
-		case ts <= o.Watermark:
+		case o.filter.isForgotten(ts, o.Watermark):
 			o.late.Add(b.Val(i), ts, o.Watermark)
 			continue
 		default:
@@ -180,7 +186,7 @@ func (o *dedupeOp) receive(b *stage.Rows) error {
 
 var errNoTime = fmt.Errorf("%w %s", window.ErrNoTimestamp, operator.NoTimestampRemedy)
 
-func (o *dedupeOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
+func (o *eventTimeOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	if err := o.filter.forget(at); err != nil {
 		return o.FailKey(err)
 	}

@@ -81,3 +81,32 @@ func TestDedupeRefusesAnInvalidLateness(t *testing.T) {
 		expect.Error(t, err, want)
 	}
 }
+
+func TestLateRecordPassesWhileACopyWouldBeRemembered(t *testing.T) {
+	h := streamtest.New(t, func(in bids) bids { return inEventTime(in, time.Second) }, streamtest.Timestamps(bid.time))
+	h.Watermark(time.UnixMilli(5000))
+	inTime, tooLate := bid{Key: "a", At: 4002}, bid{Key: "b", At: 4001}
+	h.Push(inTime, inTime, tooLate)
+	h.Expect(inTime)
+	h.Watermark(time.UnixMilli(5001))
+	h.Push(inTime)
+	h.Expect()
+	if late, duplicates := h.Late(), h.Counter("duplicatesDropped"); late != 2 || duplicates != 1 {
+		t.Errorf("%d records were late and %d duplicates, want 2 and 1", late, duplicates)
+	}
+}
+
+// A backlog is read in no time, and its second split repeats the first.
+func TestDistantRecordsAreNoDuplicatesOnTheWallClock(t *testing.T) {
+	h := streamtest.New(t, func(in bids) bids { return stream.Dedupe(stream.KeyBy(in, bid.key), "dedupe", time.Second) },
+		streamtest.Timestamps(bid.time))
+	distinct := []bid{{"a", 1e12}, {"a", 1e12 + 1001}, {"a", 1e12 - 1001}}
+	h.Push(distinct...)
+	h.Rescale(2)
+	h.Push(distinct...)
+	h.Push(bid{"a", 1e12 + 2001}, bid{"a", 1e12 - 2001})
+	h.Expect(distinct...)
+	h.AdvanceClock(time.Second)
+	h.Push(distinct[0])
+	h.Expect(distinct[0])
+}

@@ -9,38 +9,29 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// filter is the state of the operator in one subtask.
+// filter is the state of the operator in event time, in one subtask.
 type filter struct {
 	ttl int64 // in milliseconds
-	// seen is used on the wall clock.
-	seen state.Value[bool]
-	// passed and timers are used in event time. passed holds the times of the records that were
-	// passed on, by the interval of length ttl that contains them. These times are at least ttl
-	// apart, so an interval has at most one. Each has a timer at the last time that it affects.
+	// passed holds the times of the records that were passed on, by the interval of length ttl that contains them.
+	// These times are at least ttl apart, so an interval has at most one. Each has a timer at the last time that it
+	// affects.
 	passed state.Map[int64, int64]
 	timers state.Timers
 }
 
 func (s *spec) newFilter(r *state.Registry) *filter {
 	d := &filter{ttl: s.ttl.Milliseconds()}
-	if !s.eventTime {
-		d.seen = state.ValueIn[bool](r, "seen", state.TTL(s.ttl))
-		return d
-	}
 	d.passed, d.timers = state.MapIn[int64, int64](r, "passed"), state.EventTimers(r)
 	r.Fields()[0].SetDetail("ttl "+s.ttl.String(), s.changedFrom)
 	return d
 }
 
-// firstOnWallClock reports whether a record of the current key is no duplicate, and notes it.
-func (d *filter) firstOnWallClock() (bool, error) {
-	if seen, err := d.seen.Get(); seen || err != nil {
-		return false, err
-	}
-	return true, d.seen.Set(true)
+// isForgotten reports whether a record that was passed on with the time ts would be forgotten at a watermark.
+func (d *filter) isForgotten(ts, watermark int64) bool {
+	return operator.Shift(ts, d.ttl-1) <= watermark
 }
 
-// firstAt is firstOnWallClock for a record with an event time.
+// firstAt reports whether a record of the current key is no duplicate, and notes it.
 func (d *filter) firstAt(ts int64) (bool, error) {
 	own := d.interval(ts)
 	for _, i := range [...]int64{own, own - 1, own + 1} {
@@ -71,7 +62,7 @@ func (d *filter) reindex(watermark int64) error {
 		return err
 	}
 	for i, ts := range times {
-		if operator.Shift(ts, d.ttl-1) <= watermark || i+1 < len(times) && d.interval(times[i+1]) == d.interval(ts) {
+		if d.isForgotten(ts, watermark) || i+1 < len(times) && d.interval(times[i+1]) == d.interval(ts) {
 			continue
 		}
 		if err := d.remember(ts); err != nil {

@@ -47,6 +47,8 @@ type sourceOp struct {
 	progress progress
 	causes   lateCauses
 	check    readerCheck
+	// readUntil serves Dedupe.
+	readUntil readUntil
 	// timeCaughtUp is set by checkTimeCaughtUp.
 	timeCaughtUp bool
 }
@@ -205,6 +207,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 	n := o.reader.vals.Len
 	o.check.polled(o.host.ctx, o.reader, n)
 	o.clock.add(begin, end, n == 0 && st != connector.More)
+	o.readUntil.polled(st, n)
 	st = o.hold.polled(st, n)
 	if n == 0 {
 		o.LeaveUserCode()

@@ -13,7 +13,7 @@ type Options struct {
 	// Codec and KeyCodec are nil for the default.
 	Codec, KeyCodec *anycodec.Codec
 	Migrations      Migrations
-	// Packing applies to values and maps without a TTL.
+	// Packing applies to values and maps. With a TTL, only Compact applies, and only to values.
 	Packing Packing
 	// Err reports an invalid option.
 	Err error

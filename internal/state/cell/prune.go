@@ -4,15 +4,16 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // pruneValue appends an encoded value to dst unless it has expired.
-func (t *TTL) pruneValue(dst, value []byte, now int64) ([]byte, error) {
+func (t *TTL) pruneValue(dst, value []byte, now int64, hold entry.Hold) ([]byte, error) {
 	if len(value) < timeSize {
 		return nil, errTruncated
 	}
-	if t.expired(int64(binary.LittleEndian.Uint64(value)), now) {
+	if t.expiredUnder(hold, int64(binary.LittleEndian.Uint64(value)), now, value[timeSize:]) {
 		return dst, nil
 	}
 	return append(dst, value...), nil
@@ -22,8 +23,8 @@ var errTrailingBytes = errors.New("bytes follow the last element")
 
 // pruneElements returns the entry.Field.Prune function for lists and maps. An encoded element is
 // its time followed by items of the given sizes, where 0 means a variable size.
-func (t *TTL) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]byte, error) {
-	return func(dst, value []byte, now int64) ([]byte, error) {
+func (t *TTL) pruneElements(sizes ...int) func(dst, value []byte, now int64, hold entry.Hold) ([]byte, error) {
+	return func(dst, value []byte, now int64, hold entry.Hold) ([]byte, error) {
 		n, elements, err := CutCount(value)
 		if err != nil {
 			return nil, err
@@ -34,7 +35,7 @@ func (t *TTL) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]
 			if err != nil {
 				return nil, err
 			}
-			if !t.expired(at, now) {
+			if !t.expiredUnder(hold, at, now, nil) {
 				live++
 			}
 			src = rest
@@ -50,7 +51,7 @@ func (t *TTL) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]
 		dst = binary.AppendUvarint(dst, uint64(live))
 		for len(elements) > 0 {
 			at, rest, _ := cutElement(elements, sizes)
-			if !t.expired(at, now) {
+			if !t.expiredUnder(hold, at, now, nil) {
 				dst = append(dst, elements[:len(elements)-len(rest)]...)
 			}
 			elements = rest

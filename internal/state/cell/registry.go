@@ -88,6 +88,7 @@ func (r *Registry) Err() error {
 
 // cell returns the common fields of a new keyed state.
 func (r *Registry) cell(o Options) cell {
+	o.TTL.cursor = r.cur
 	return cell{Cursor: r.cur, TTL: o.TTL, migrations: o.Migrations}
 }
 

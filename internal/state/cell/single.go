@@ -22,10 +22,10 @@ type Single struct {
 // pack changes the placement before adopt.
 func (c *Single) pack(p Packing) {
 	switch {
-	case c.Place.Class <= Block || c.TTL.On():
+	case c.Place.Class <= Block:
 	case p == Compact:
 		c.Place.slot = memory.MinWidth
-	case p == Interned:
+	case p == Interned && !c.TTL.On():
 		c.Place.slot, c.Place.interner = unsafe.Sizeof(memory.Handle(0)), new(memory.Interner)
 	}
 }
@@ -101,7 +101,7 @@ func (c *Single) Lookup(v erased.Ref) (ok bool, err error) {
 }
 
 func (c *Single) lookupTimed(p entry.Ptr, v erased.Ref) (ok bool, err error) {
-	if ok = !c.IsHidden(*TimeAt(c.Field.At(p))); ok {
+	if ok = c.TTL.Lenient || !c.expired(p, c.Cursor.Now); ok {
 		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
 			return false, err
 		}
@@ -112,10 +112,10 @@ func (c *Single) lookupTimed(p entry.Ptr, v erased.Ref) (ok bool, err error) {
 
 // Read applies the effects of a read on the time to live.
 func (c *Single) Read(p entry.Ptr) {
-	if at := TimeAt(c.Field.At(p)); c.TTL.expired(*at, c.Cursor.Now) {
+	if c.expired(p, c.Cursor.Now) {
 		c.Clear(p, c.Cursor.Arena)
 	} else if c.TTL.OnRead {
-		*at = c.Cursor.Now
+		*TimeAt(c.Field.At(p)) = c.Cursor.Now
 	}
 }
 
@@ -156,7 +156,15 @@ func (c *Single) Clear(p entry.Ptr, a *memory.Arena) {
 }
 
 func (c *Single) expired(p entry.Ptr, now int64) bool {
-	return c.TTL.expired(*TimeAt(c.Field.At(p)), now)
+	at := *TimeAt(c.Field.At(p))
+	if at > now-c.TTL.Millis { // This usual case needs no look at the value.
+		return false
+	}
+	var value []byte
+	if c.Place.Class == Bytes {
+		value = memory.ByteStringAt(c.Slot(p)).Bytes(c.Cursor.Arena)
+	}
+	return c.TTL.expiredUnder(c.Cursor.Hold, at, now, value)
 }
 
 func (c *Single) expire(p entry.Ptr, a *memory.Arena, now int64) {
@@ -175,8 +183,11 @@ func (c *Single) appendTo(dst []byte, p entry.Ptr, v memory.View) ([]byte, error
 func (c *Single) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	at, src, err := c.loadTime(src, timed, now)
-	if err != nil || c.expiredAt(at, now) {
+	if err != nil {
 		return err
+	}
+	if c.TTL.On() && c.TTL.expiredUnder(c.Cursor.Hold, at, now, src) {
+		return nil
 	}
 	if err := c.Place.load(src, c.Slot(p), a); err != nil {
 		return err

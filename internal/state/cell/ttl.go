@@ -1,6 +1,6 @@
 package cell
 
-import "math"
+import "github.com/weirstream/weir/internal/state/entry"
 
 // TTL is a time to live. The zero value disables expiry.
 type TTL struct {
@@ -9,17 +9,24 @@ type TTL struct {
 	OnRead, Lenient bool
 	// Sweep is the number of slots checked per record, or 0 to disable background cleanup.
 	Sweep int
+	// cursor supplies the entry.Hold. The declaration of the state sets it.
+	cursor *entry.Cursor
 }
 
 // On reports whether values expire.
 func (t *TTL) On() bool { return t.Millis != 0 }
 
-// expired reports whether a value last accessed at time at has expired at now.
+// expired reports whether a value last accessed at time at has expired at now. Only the stage's goroutine may call it.
 func (t *TTL) expired(at, now int64) bool {
-	if at > math.MaxInt64-t.Millis {
+	return at <= now-t.Millis && t.expiredUnder(t.cursor.Hold, at, now, nil)
+}
+
+// expiredUnder is like expired, for any goroutine. hold may be nil, and value is as in entry.Hold.
+func (t *TTL) expiredUnder(hold entry.Hold, at, now int64, value []byte) bool {
+	if at > now-t.Millis {
 		return false
 	}
-	return at+t.Millis <= now
+	return hold == nil || !hold.Keeps(at, t.Millis, now, value)
 }
 
 // Visible reports whether a read may return a value last accessed at time at.

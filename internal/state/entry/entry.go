@@ -101,8 +101,8 @@ type Field struct {
 	// Expired, if not nil, reports whether Expire would change the present value. It writes nothing.
 	Expired func(p Ptr, now int64) bool
 	// Prune appends to dst the parts of an encoded value that have not expired at now, or nothing
-	// if all have. It is nil without a TTL. Any goroutine may call it.
-	Prune func(dst, value []byte, now int64) ([]byte, error)
+	// if all have. It is nil without a TTL. Any goroutine may call it, so it takes the Hold as an argument.
+	Prune func(dst, value []byte, now int64, hold Hold) ([]byte, error)
 	// Patcher encodes the changes of a large map. It is nil for other kinds.
 	Patcher Patcher
 	// Collection is nil unless the value can be handled in pieces. A backend with a tier then sets Spill.
@@ -157,6 +157,8 @@ type Cursor struct {
 	Arena *memory.Arena
 	// Now is the time of the TTL clock in milliseconds, read once per batch.
 	Now int64
+	// Hold is nil unless expiry is delayed. The operator may replace it between batches.
+	Hold Hold
 	// Timers registers timers of the current key; nil if the operator
 	// declared none.
 	Timers Timers

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -13,8 +14,9 @@ import (
 type Frozen struct {
 	core *core
 	seq  uint32
-	// now is the TTL clock at the barrier. State that had expired by then is not encoded.
+	// now and hold are those of the cursor at the barrier. State that had expired by then is not encoded.
 	now  int64
+	hold entry.Hold
 	view memory.View
 	// captures holds the tables, indexed by key group relative to the range's first. A capture's
 	// array is nil if the key group never had a key.
@@ -78,6 +80,7 @@ func (c *core) Freeze() *Frozen {
 	c.holders.Add(1)
 	f := &Frozen{core: c, seq: c.seq, now: c.cur.Now, view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
 	f.largeMaps = c.cur.LargeMaps
+	f.hold = c.cur.Hold
 	if c.delta.on {
 		f.removed, f.floor = c.endInterval()
 		f.earlier = c.delta.earlier

@@ -51,7 +51,7 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 			}
 		}
 		if f.Prune != nil {
-			if piece, err = f.Prune(pruned, piece, c.now()); len(piece) == 0 {
+			if piece, err = f.Prune(pruned, piece, c.now(), c.cur.Hold); len(piece) == 0 {
 				return err
 			}
 		}

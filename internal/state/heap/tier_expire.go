@@ -83,7 +83,7 @@ func (c *Cache) sweepTier(s *sweep, records int) {
 	// One record can add many elements, so the number of records alone does not keep up with them.
 	hasManyNewElements := !s.lenient && c.spill.Unswept(&t.elements) >= n
 	if due || t.elementsBehind || hasManyNewElements {
-		t.elementsBehind = s.takeTurns(func() (read, removed int) { return c.spill.Sweep(&t.elements, n, c.store.cur.Now) })
+		t.elementsBehind = s.takeTurns(func() (read, removed int) { return c.spill.Sweep(&t.elements, n, c.store.cur.Now, c.store.cur.Hold) })
 	}
 }
 
@@ -199,7 +199,7 @@ func (c *Cache) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 			c.pruned = append(c.pruned, before[:len(before)-len(r.rest)]...)
 			continue
 		}
-		if c.pruned, err = appendPruned(c.pruned, f, value, c.store.cur.Now); err != nil {
+		if c.pruned, err = appendPruned(c.pruned, f, value, c.store.cur); err != nil {
 			return false, fmt.Errorf("state %q: %w", f.Name, err)
 		}
 		switch len(c.pruned) - at {
@@ -221,7 +221,7 @@ func (c *Cache) pruneRow(row []byte, mask uint32) (changed bool, err error) {
 }
 
 // appendPruned appends the unexpired part of a value in the row encoding.
-func appendPruned(dst []byte, f *entry.Field, value []byte, now int64) ([]byte, error) {
+func appendPruned(dst []byte, f *entry.Field, value []byte, cur *entry.Cursor) ([]byte, error) {
 	start := len(dst)
 	head := 0
 	if f.Format.Size == 0 {
@@ -229,7 +229,7 @@ func appendPruned(dst []byte, f *entry.Field, value []byte, now int64) ([]byte, 
 		dst = append(dst, 0, 0, 0, 0)
 		head = 4
 	}
-	dst, err := f.Prune(dst, value, now)
+	dst, err := f.Prune(dst, value, cur.Now, cur.Hold)
 	n := len(dst) - start - head
 	if err != nil || n == 0 {
 		return dst[:start], err

@@ -74,14 +74,14 @@ func (s *Store) SweepFromRandomRow(w *Sweep) {
 // Sweep checks about n elements, plus twice as many as were added since its last call, and removes those
 // that have expired at now. It stops at the end of a round, and returns the bytes that it has read and removed. No batch
 // may be bound.
-func (s *Store) Sweep(w *Sweep, n int, now int64) (read, removed int) {
+func (s *Store) Sweep(w *Sweep, n int, now int64, hold entry.Hold) (read, removed int) {
 	const most = 1 << 16 // A restore adds many elements at once.
 	extra := min(s.Unswept(w), most)
 	w.paid += extra
 	w.read, w.removed = 0, 0
 	for n += 2 * extra; n > 0; n -= seekCost {
 		if w.in != nil {
-			n -= s.sweepRows(w, n, now)
+			n -= s.sweepRows(w, n, now, hold)
 		} else if !s.nextOwner(w) {
 			w.group, w.id = (w.group+1)%s.Groups.Len(), 0
 			if w.group == 0 {
@@ -110,11 +110,11 @@ func (s *Store) nextOwner(w *Sweep) (found bool) {
 }
 
 // sweepRows checks about n elements of the current collection and returns their number.
-func (s *Store) sweepRows(w *Sweep, n int, now int64) (checked int) {
+func (s *Store) sweepRows(w *Sweep, n int, now int64, hold entry.Hold) (checked int) {
 	c, from, expired := w.in, w.next, false
 	prune := func(r entry.Row) (changed bool) {
 		var err error
-		s.pruned, err = c.field.Prune(s.pruned[:0], r.Piece, now)
+		s.pruned, err = c.field.Prune(s.pruned[:0], r.Piece, now, hold)
 		s.Host.Check(err)
 		return len(s.pruned) != len(r.Piece)
 	}

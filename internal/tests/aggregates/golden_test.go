@@ -82,7 +82,7 @@ func wantEntries(t *testing.T, path string) {
 	const record = "[{Key b} {Price 1} {Note x} {At 200}]"
 	for _, c := range []struct{ operator, state, want string }{
 		{"highest", "value", record}, {"highest", "pending", "200"}, {"top", "ranking", record},
-		{"in-event-time", "passed", "200"}, {"on-wall-clock", "seen", "true"},
+		{"in-event-time", "passed", "200"},
 	} {
 		got := ""
 		for e, err := range s.EntriesOf(t.Context(), c.operator, c.state, "b") {

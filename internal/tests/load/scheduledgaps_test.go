@@ -75,20 +75,17 @@ func TestScheduledRunReadsARecreatedTopicOfAPattern(t *testing.T) {
 	}
 }
 
-func TestDowntimeBeyondATimeToLiveCausesAWarning(t *testing.T) {
-	s := newSeries(t, "longer than a time to live")
-	build := func(j *stream.Job) numbers {
-		in := byKey(stream.From(j, "a", s.topic("a"), inSeconds))
-		return stream.Union(stream.Dedupe(in, "short", time.Millisecond), stream.Dedupe(in, "long", time.Hour),
-			stream.Dedupe(in, "event-time", time.Millisecond, stream.DedupeInEventTime()))
-	}
-	s.put("a", 0, 0, keys)
-	s.run(build)
-	s.wantWarnings(0)
-	ended := time.Now()
-	jobtest.Await(t, "the time to live has passed", func() bool { return time.Since(ended) > time.Millisecond })
-	s.run(build)
-	s.wantWarnings(1)
+// The partition 1 stays quiet, so the watermark shows nothing.
+func TestDedupeForgetsOnceATopicIsRead(t *testing.T) {
+	s := newSeries(t, "")
+	h := s.start(t.Context(), func(j *stream.Job) numbers {
+		return stream.Dedupe(byKey(stream.From(j, "a", s.topic("a"), inSeconds)), "dedupe", time.Millisecond)
+	})
+	jobtest.Await(t, "a key passes again", func() bool {
+		s.put("a", 0, 1, 2)
+		return s.out.Len() > 1
+	})
+	expect.NoError(t, h.Stop(t.Context()))
 }
 
 // The test follows "Move to a mirrored cluster" in docs/reference/kafka.md.

@@ -16,7 +16,7 @@ func inEventTime(in recs, ttl time.Duration, opts ...stream.Option) recs {
 	return stream.Dedupe(byKey(in), "in-event-time", ttl, append(opts, stream.DedupeInEventTime())...)
 }
 
-// The model forgets nothing, so a restore with a higher lateness must not admit a forgotten duplicate.
+// A restore with a higher lateness must not admit the copy of a forgotten record.
 func TestDedupeWithChangingLatenessAgainstModel(t *testing.T) {
 	onBothBackends(t, compareWithDedupeModel)
 }
@@ -27,6 +27,7 @@ func compareWithDedupeModel(t *testing.T, backend stream.StateBackend) {
 	var passed []rec
 	var wm int64
 	lateThrough, opts := int64(math.MinInt64), []streamtest.Option{}
+	isRemembered := func(v rec) bool { return v.At+ttl-1 > lateThrough }
 	restores := 30
 	if backend == stream.LSM {
 		restores = 6 // Each restore opens a database.
@@ -38,7 +39,8 @@ func compareWithDedupeModel(t *testing.T, backend stream.StateBackend) {
 		}, append(opts, streamtest.Backend(backend), streamtest.Timestamps(rec.time), streamtest.Parallelism(1+rng.IntN(3)))...)
 		for range 30 {
 			v, before := rec{Key: fmt.Sprint(rng.IntN(4)), At: wm + 10 - rng.Int64N(50)}, len(passed)
-			if v.At > lateThrough && !slices.ContainsFunc(passed, func(p rec) bool { return p.Key == v.Key && max(p.At-v.At, v.At-p.At) < ttl }) {
+			isOriginal := func(p rec) bool { return p.Key == v.Key && max(p.At-v.At, v.At-p.At) < ttl && isRemembered(p) }
+			if isRemembered(v) && !slices.ContainsFunc(passed, isOriginal) {
 				passed = append(passed, v)
 			}
 			h.Push(v)

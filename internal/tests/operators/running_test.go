@@ -72,17 +72,23 @@ func (m *runningModel) top(b rec, expires bool) []rec {
 }
 
 func (m *runningModel) onWallClock(b rec, _ bool) []rec {
-	if at, ok := m.touched[b.Key]; ok && m.now-at < ttl {
+	if m.now-m.touched[b.Key] >= ttl {
+		m.history[b.Key] = nil
+	}
+	if slices.ContainsFunc(m.history[b.Key], func(o rec) bool { return max(o.At-b.At, b.At-o.At) <= ttl }) {
 		m.duplicates++
 		return nil
 	}
-	m.touched[b.Key] = m.now
+	m.history[b.Key] = slices.DeleteFunc(m.history[b.Key], func(o rec) bool { return o.At+ttl < m.watermark })
+	m.remember(b, false)
 	return []rec{b}
 }
 
 func (m *runningModel) inEventTime(b rec, _ bool) []rec {
+	isForgotten := func(o rec) bool { return o.At+ttl-1 <= m.watermark }
+	m.history[b.Key] = slices.DeleteFunc(m.history[b.Key], isForgotten)
 	switch {
-	case b.At <= m.watermark:
+	case isForgotten(b):
 		m.late++
 	case slices.ContainsFunc(m.history[b.Key], func(o rec) bool { return max(o.At-b.At, b.At-o.At) < ttl }):
 		m.duplicates++
@@ -140,7 +146,7 @@ func compareWithRunningModel(t *testing.T, s runningOperator, seed uint64) {
 		var in, want []rec
 		var times []int64
 		for range r.IntN(6) {
-			b := rec{Key: fmt.Sprint("k", r.IntN(5)), N: r.Int64N(8), Text: fmt.Sprint("n", r.IntN(3)), At: m.watermark - 4 + r.Int64N(70)}
+			b := rec{Key: fmt.Sprint("k", r.IntN(5)), N: r.Int64N(8), Text: fmt.Sprint("n", r.IntN(3)), At: m.watermark - 24 + r.Int64N(90)}
 			in = append(in, b)
 			for _, out := range s.model(m, b, expires) {
 				want, times = append(want, out), append(times, b.At)

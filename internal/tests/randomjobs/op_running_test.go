@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -19,10 +18,11 @@ import (
 // The order of arrival decides the results of the operators in this file, so their checks hold for every order.
 
 func drawDedupe(*rand.Rand) operator {
+	const ttl = 24 * time.Hour
 	identity := func(v record) int64 { return v.At/4*keys + v.Key }
 	return operator{
-		build: func(s site) records { return stream.Dedupe(stream.KeyBy(s.in[0], identity), s.id, 24*time.Hour) },
-		check: func(o outcome) error { return checkDedupe(o, identity, math.MaxInt64) },
+		build: func(s site) records { return stream.Dedupe(stream.KeyBy(s.in[0], identity), s.id, ttl) },
+		check: func(o outcome) error { return checkDedupe(o, identity, ttl.Milliseconds()+1) },
 	}
 }
 

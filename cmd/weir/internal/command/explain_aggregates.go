@@ -12,7 +12,7 @@ import (
 func (k *keyState) explainDedupe() string {
 	if k.has("seen") {
 		return fmt.Sprintf("remembers a record that passed at %s on the wall clock, and drops duplicates until its "+
-			"time to live ends", plain(k.states["seen"].first.Accessed))
+			"time to live ends and no copy can wait in a backlog", plain(k.states["seen"].first.Accessed))
 	}
 	var newest, passed int64
 	k.each("passed", func(e savepoint.Entry) { // The entries of this map have no order.

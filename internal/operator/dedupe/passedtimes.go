@@ -1,0 +1,65 @@
+package dedupe
+
+import (
+	"encoding/binary"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/operator"
+)
+
+// passedTimes has the event times of a key's records that were passed on, as varints, the last one first. There are
+// several if a backlog is read fast, and its splits may then deliver their copies in any order. It is empty if the time
+// is unknown. Bytes from an invalid varint on are ignored.
+type passedTimes []byte
+
+// maxPassedTimes bounds the cost of a record whose key recurs while the watermark stands still.
+const maxPassedTimes = 256
+
+// cut returns the first time and the rest. ok is false if there is no time.
+func (p passedTimes) cut() (ts int64, rest passedTimes, ok bool) {
+	ts, n := binary.Varint(p)
+	if n <= 0 {
+		return 0, nil, false
+	}
+	return ts, p[n:], true
+}
+
+// matches reports whether a record with the time ts is a duplicate. An unknown time matches every other.
+func (p passedTimes) matches(ts, ttl int64) bool {
+	if len(p) == 0 || ts == connector.NoTimestamp {
+		return true
+	}
+	from, to := operator.Shift(ts, -ttl), operator.Shift(ts, ttl)
+	for passed, rest, ok := p.cut(); ok; passed, rest, ok = rest.cut() {
+		if from <= passed && passed <= to {
+			return true
+		}
+	}
+	return false
+}
+
+// allBefore reports whether the times are known, and all before limit.
+func (p passedTimes) allBefore(limit int64) bool {
+	for passed, rest, ok := p.cut(); ok; passed, rest, ok = rest.cut() {
+		if passed >= limit {
+			return false
+		}
+	}
+	return len(p) > 0
+}
+
+// appendWith appends ts to dst, followed by the times of p from oldest on.
+func (p passedTimes) appendWith(dst passedTimes, ts, oldest int64) passedTimes {
+	if ts == connector.NoTimestamp {
+		return dst
+	}
+	dst = binary.AppendVarint(dst, ts)
+	kept := 1
+	for passed, rest, ok := p.cut(); ok && kept < maxPassedTimes; passed, rest, ok = rest.cut() {
+		if passed >= oldest {
+			dst = binary.AppendVarint(dst, passed)
+			kept++
+		}
+	}
+	return dst
+}

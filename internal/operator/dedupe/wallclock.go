@@ -1,0 +1,129 @@
+package dedupe
+
+import (
+	"math"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/state"
+)
+
+// wallClockOp is the operator of Dedupe on the wall clock. A horizon delays the expiry of its keys.
+type wallClockOp struct {
+	operator.Keyed
+	ttl time.Duration
+	// seen holds the passedTimes of a key, of which one fits into the narrowest slot. A state.Value would allocate a copy
+	// for each duplicate.
+	seen *cell.Single
+	// horizon is the current one. The cursor has a copy, which must not change.
+	horizon    horizon
+	marks      watermarkLog
+	scratch    passedTimes
+	duplicates *stage.Tally
+}
+
+func (o *wallClockOp) DeclareStates(r *state.Registry) (operator.States, error) {
+	// Releases up to 3930768c stored no times.
+	withoutTimes := state.Migrate(func(bool) ([]byte, error) { return []byte{}, nil })
+	options := cell.Collect([]state.Option{state.TTL(o.ttl), cell.Packed[state.Option](cell.Compact), withoutTimes})
+	o.seen = cell.NewSingle((*cell.Registry)(r), "seen", entry.Value, anycodec.TypeOf[[]byte](), options)
+	o.In[0].Receive = o.receive
+	return operator.RegistryStates(r), nil
+}
+
+func (o *wallClockOp) Open(c *stage.Context) error {
+	o.horizon = horizon{readUntil: restoredReadUntil(c.Restore), watermark: math.MinInt64, passedBefore: math.MinInt64}
+	o.Cursor.Hold = o.horizon
+	if c.ScheduledRun { // The run stops before its sources report anything after the backlog.
+		started := c.Now()
+		c.AfterBacklog(func() { o.horizon.readUntil = max(o.horizon.readUntil, started) })
+	}
+	o.duplicates = c.Tally(health.Duplicate).Exported()
+	return o.Keyed.Open(c)
+}
+
+// restoredReadUntil takes the beginning of the downtime if the snapshot has no such time.
+func restoredReadUntil(r *stage.Restore) int64 {
+	switch {
+	case r == nil || len(r.Downtimes) == 0:
+		return math.MinInt64
+	case r.ReadUntil != nil:
+		return *r.ReadUntil
+	}
+	return r.Downtimes[0].From
+}
+
+// moveHorizon applies the progress of the input. It precedes batches and snapshots.
+func (o *wallClockOp) moveHorizon() {
+	now := o.Context.Now()
+	o.horizon.readUntil = max(o.horizon.readUntil, min(o.Context.ReadUntil(), now))
+	// A source without event time sends the final watermark while it runs.
+	if o.Watermark != math.MaxInt64 {
+		o.marks.advance(&o.horizon, o.Watermark, now, o.ttl.Milliseconds())
+	}
+	if o.Cursor.Hold != o.horizon {
+		o.Cursor.Hold = o.horizon
+	}
+}
+
+// Snapshot implements stage.Operator.
+func (o *wallClockOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	o.moveHorizon()
+	part, err := o.Keyed.Snapshot(b)
+	part.ReadUntil = new(o.horizon.readUntil)
+	return part, err
+}
+
+func (o *wallClockOp) receive(b *stage.Rows) error {
+	o.moveHorizon()
+	if err := o.BeginBatch(b, b.Times); err != nil {
+		return err
+	}
+	var duplicates int64
+	for i, ts := range b.Times {
+		o.Tick(i)
+		o.Seek(i)
+		first, err := o.isFirst(ts)
+		if err != nil {
+			return o.FailKey(err)
+		}
+		if first {
+			o.Main.Emit(b.Val(i), ts)
+		} else {
+			duplicates++
+		}
+	}
+	o.EndBatch()
+	o.duplicates.Add(duplicates, nil)
+	return o.Main.Err()
+}
+
+// isFirst reports whether a record of the current key is no duplicate, and notes it.
+func (o *wallClockOp) isFirst(ts int64) (bool, error) {
+	ttl := o.ttl.Milliseconds()
+	times, seen := o.lookup()
+	if seen && times.matches(ts, ttl) {
+		return false, nil
+	}
+	o.scratch = times.appendWith(o.scratch[:0], ts, operator.Shift(o.horizon.watermark, -ttl))
+	return true, o.seen.Store(erased.RefTo((*[]byte)(&o.scratch)))
+}
+
+// lookup returns the times of the current key. They are valid until the state changes.
+func (o *wallClockOp) lookup() (times passedTimes, seen bool) {
+	p := o.Cursor.P
+	if o.seen.Field.Has(p) {
+		o.seen.Read(p) // It removes an expired value.
+	}
+	if !o.seen.Field.Has(p) {
+		return nil, false
+	}
+	return memory.ByteStringAt(o.seen.Slot(p)).Bytes(o.Cursor.Arena), true
+}

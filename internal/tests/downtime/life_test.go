@@ -1,0 +1,150 @@
+//go:build long
+
+package downtime
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+)
+
+const ttl = 10 * time.Minute
+
+type event struct {
+	Key string
+	At  int64
+}
+
+type events = stream.Stream[event]
+
+func (e event) key() string     { return e.Key }
+func (e event) time() time.Time { return time.UnixMilli(e.At) }
+
+func now(key string) event { return event{key, time.Now().UnixMilli()} }
+
+var bounded = watermark.Bounded(5*time.Second, event.time)
+
+// filler is the key of the records that make up a backlog.
+const filler = "filler"
+
+// backlog returns records that slowly takes the time d to pass.
+func backlog(d time.Duration) []event { return slices.Repeat([]event{now(filler)}, int(d/time.Second)) }
+
+// slowly takes a second for each filler, and drops it.
+func slowly(in events) events {
+	return stream.Filter(in, func(e event) bool {
+		if e.Key == filler {
+			time.Sleep(time.Second)
+		}
+		return e.Key != filler
+	}, stream.Parallelism(1))
+}
+
+// life is a job through all its starts.
+type life struct {
+	*testing.T
+	in      *streamtest.Source[event]
+	build   func(*stream.Job) stream.Stream[string]
+	options []runner.Option
+	out     *collect.Sink[string]
+	running *runner.Handle
+}
+
+// virtually runs a story on each backend.
+func virtually(t *testing.T, story func(*life)) {
+	for name, keys := range map[string][]string{
+		"heap":        nil,
+		"incremental": {"execution.checkpointing.incremental=true"},
+		"lsm":         {"state.backend.type=lsm", "state.backend.lsm.dir=" + t.TempDir()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { story(newLife(t, append(keys, "execution.checkpointing.dir="+t.TempDir())...)) })
+		})
+	}
+}
+
+func newLife(t *testing.T, keys ...string) *life {
+	l := &life{T: t, in: streamtest.NewSource[event](t), out: collect.New[string]()}
+	log := slog.NewTextHandler(failingLog{t}, &slog.HandlerOptions{Level: slog.LevelWarn})
+	l.options = []runner.Option{runner.WithParallelism(2), runner.WithLogger(slog.New(log))}
+	for _, pair := range append(keys, "execution.checkpointing.interval=1h", "restart-strategy.type=none", "pipeline.max-parallelism=4") {
+		key, value, _ := strings.Cut(pair, "=")
+		l.options = append(l.options, runner.WithOption(key, value))
+	}
+	return l
+}
+
+// failingLog fails the test for each line.
+type failingLog struct{ t *testing.T }
+
+func (f failingLog) Write(line []byte) (int, error) {
+	f.t.Errorf("the job has logged %s", line)
+	return len(line), nil
+}
+
+// start starts the job, and gives it the time to read all but fillers.
+func (l *life) start(opts ...runner.Option) {
+	l.Helper()
+	build := func(j *stream.Job) { stream.To(l.build(j), "out", l.out) }
+	h, err := runner.Start(l.Context(), "job", build, slices.Concat(l.options, opts)...)
+	expect.NoError(l, err)
+	l.Cleanup(func() { h.Cancel(); _ = h.Wait() }) // A cancellation is an error.
+	l.running = h
+	time.Sleep(10 * time.Second)
+}
+
+// push writes records to the source of a running job.
+func (l *life) push(records ...event) {
+	l.in.Push(records...)
+	time.Sleep(time.Second)
+}
+
+func (l *life) stop() {
+	l.Helper()
+	expect.NoError(l, l.running.Stop(l.Context()))
+}
+
+func (l *life) savepoint() string {
+	l.Helper()
+	path, err := l.running.Savepoint(l.Context(), l.TempDir())
+	expect.NoError(l, err)
+	return path
+}
+
+// wantKeys compares the keys of the state "seen" of the operator "op" in a savepoint.
+func (l *life) wantKeys(path string, want ...string) {
+	l.Helper()
+	s, err := savepoint.Open(l.Context(), path)
+	expect.NoError(l, err)
+	var got []string
+	for e, err := range s.Entries(l.Context(), "op", "seen") {
+		expect.NoError(l, err)
+		got = append(got, fmt.Sprint(e.Key))
+	}
+	l.compare("the stored keys", got, want)
+}
+
+// want compares all results so far, in any order.
+func (l *life) want(want ...string) {
+	l.Helper()
+	l.compare("the results", l.out.Values(), want)
+}
+
+func (l *life) compare(what string, got, want []string) {
+	l.Helper()
+	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		l.Errorf("%s are %q, want %q", what, got, want)
+	}
+}

@@ -1,0 +1,215 @@
+//go:build long
+
+package downtime
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+// counter counts the records of a key in three kinds of state. Its results look like "a 2 2 2".
+type counter struct {
+	value state.Value[int]
+	list  state.List[int]
+	set   state.Map[int, bool]
+}
+
+func newCounter(r *state.Registry) *counter {
+	expires := state.TTL(ttl)
+	return &counter{state.ValueIn[int](r, "seen", expires), state.ListIn[int](r, "list", expires), state.MapIn[int, bool](r, "set", expires)}
+}
+
+func (c *counter) Process(ctx *stream.Ctx[string, string], e event) error {
+	n, err := c.value.Get()
+	err = errors.Join(err, c.value.Set(n+1), c.list.Add(n), c.set.Put(n, true))
+	elements, listErr := c.list.Len()
+	entries, mapErr := c.set.Len()
+	ctx.Emit(fmt.Sprint(e.Key, " ", n+1, elements, entries))
+	return errors.Join(err, listErr, mapErr)
+}
+
+func (l *life) counting(j *stream.Job) stream.Stream[string] {
+	return stream.Process(stream.KeyBy(slowly(l.in.Stream(j, "in", bounded)), event.key), "op", newCounter)
+}
+
+// firstRun lets the job process records, and then keeps it down for an hour.
+func (l *life) firstRun(records ...event) {
+	l.Helper()
+	l.in.Push(records...)
+	l.start()
+	l.stop()
+	time.Sleep(time.Hour)
+}
+
+func TestBacklogFindsTheStateAndLaterRecordsDoNot(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.firstRun(now("a"), now("b"))
+		l.in.Push(append(backlog(time.Minute), now("a"))...)
+		l.start()
+		time.Sleep(time.Minute)
+		l.wantKeys(l.savepoint(), "a")
+		l.push(now("b"))
+		time.Sleep(ttl - time.Minute)
+		l.push(now("a")) // What the backlog has written has its full time to live.
+		l.want("a 1 1 1", "b 1 1 1", "a 2 2 2", "b 1 1 1", "a 3 2 2")
+	})
+}
+
+func TestSnapshotInTheBacklogKeepsTheState(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.firstRun(now("a"))
+		l.in.Push(append(backlog(5*time.Minute), now("a"))...)
+		for parallelism := range 2 {
+			l.start(runner.WithParallelism(3 - parallelism))
+			l.stop()
+			l.want("a 1 1 1")
+			time.Sleep(time.Hour)
+		}
+		l.start()
+		time.Sleep(5 * time.Minute)
+		l.want("a 1 1 1", "a 2 2 2")
+	})
+}
+
+func TestStateExpiresInALongBacklog(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.firstRun(now("old"))
+		l.in.Push(now("new"))
+		l.in.Push(backlog(2 * ttl)...)
+		l.start()
+		l.wantKeys(l.savepoint(), "old", "new")
+		time.Sleep(ttl)
+		l.wantKeys(l.savepoint())
+	})
+}
+
+func TestEditedSavepointKeepsTheDowntime(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.in.Push(now("a"))
+		l.start()
+		path, edited := l.savepoint(), l.TempDir()+"/edited"
+		l.stop()
+		time.Sleep(time.Hour)
+		s, err := savepoint.Open(l.Context(), path)
+		expect.NoError(l, err)
+		expect.NoError(l, savepoint.From(s).Write(l.Context(), edited))
+		l.in.Push(now("a"))
+		l.start(restoring(edited), runner.WithOption("execution.checkpointing.dir", l.TempDir()))
+		l.want("a 1 1 1", "a 2 2 2")
+	})
+}
+
+func restoring(path string) runner.Option {
+	return runner.WithOption("execution.state-recovery.path", path)
+}
+
+func TestBuiltInOperatorsKeepTheirState(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = func(j *stream.Job) stream.Stream[string] {
+			in := stream.KeyBy(l.in.Stream(j, "in", bounded), event.key)
+			show := func(key string, n int64) string { return fmt.Sprint(key, n) }
+			return stream.RunningAggregate(in, "op", agg.Count[event](), show, stream.TimeToLive(ttl))
+		}
+		l.firstRun(now("a"), now("b"))
+		l.in.Push(now("a"))
+		l.start()
+		l.push(now("b"))
+		l.want("a1", "b1", "a2", "b1")
+	})
+}
+
+// reminder emits the key of a record from a timer, if its state has not expired.
+type reminder struct {
+	seen   state.Value[bool]
+	timers state.Timers
+}
+
+func (r *reminder) Process(_ *stream.Ctx[string, string], e event) error {
+	return errors.Join(r.seen.Set(true), r.timers.Set(e.time().Add(ttl/2)))
+}
+
+func (r *reminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
+	seen, err := r.seen.Get()
+	if seen {
+		ctx.Emit(ctx.Key())
+	}
+	return err
+}
+
+func TestOverdueTimerFindsItsState(t *testing.T) {
+	for name, timers := range map[string]func(*state.Registry) state.Timers{"processing": state.ProcessingTimers, "event": state.EventTimers} {
+		newReminder := func(r *state.Registry) *reminder {
+			return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), timers(r)}
+		}
+		t.Run(name, func(t *testing.T) {
+			virtually(t, func(l *life) {
+				l.build = func(j *stream.Job) stream.Stream[string] {
+					return stream.Process(stream.KeyBy(l.in.Stream(j, "in", bounded), event.key), "op", newReminder)
+				}
+				l.firstRun(now("a"))
+				l.in.Push(now("b"))
+				l.start()
+				l.want("a")
+				l.wantKeys(l.savepoint(), "b")
+			})
+		})
+	}
+}
+
+// The source releases the watermark of the backlog only at its next listing, and no record reaches the timer's subtask.
+func TestTimerOfADelayedWatermarkFindsItsState(t *testing.T) {
+	virtually(t, func(l *life) {
+		dir := l.TempDir()
+		write := func(e event) {
+			line := fmt.Appendf(nil, `{"Key":%q,"At":%d}`+"\n", e.Key, e.At)
+			expect.NoError(l, os.WriteFile(filepath.Join(dir, e.Key), line, 0o600))
+		}
+		l.build = func(j *stream.Job) stream.Stream[string] {
+			in := stream.From(j, "in", file.Source(dir, file.JSONLines[event](), file.Watch(time.Second)), bounded)
+			kept := stream.Filter(in, func(e event) bool { return e.Key != filler })
+			return stream.Process(stream.KeyBy(kept, event.key), "op", func(r *state.Registry) *reminder {
+				return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), state.EventTimers(r)}
+			})
+		}
+		write(now("a"))
+		l.firstRun()
+		write(now(filler))
+		l.start()
+		l.want("a")
+	})
+}
+
+// scheduledRuns makes hourly runs, each with one record.
+func (l *life) scheduledRuns(records ...event) {
+	l.Helper()
+	for _, e := range records {
+		l.in.Push(e)
+		l.start(runner.WithOption("execution.until-caught-up", "true"))
+		expect.NoError(l, l.running.Wait())
+		time.Sleep(time.Hour)
+	}
+}
+
+func TestStateOfScheduledRunsExpires(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.scheduledRuns(now("a"), now("a"), now("b"), now("a"))
+		l.want("a 1 1 1", "a 2 2 2", "b 1 1 1", "a 1 1 1")
+	})
+}
