@@ -59,7 +59,7 @@ func TestSubtasksWithoutRecordsPassWatermarksOn(t *testing.T) {
 	for _, partition := range []func(bids) bids{byAmount, stream.ToOne[bid]} {
 		h := streamtest.New(t, func(in bids) bids { return inEventTime(consume(partition(in)), time.Second) },
 			streamtest.Parallelism(3), streamtest.Timestamps(bid.time))
-		h.Watermark(time.UnixMilli(10))
+		h.Watermark(time.UnixMilli(1009)) // A record of the time 10 is forgotten.
 		h.Push(bid{At: 10}, bid{At: 11})
 		h.Expect(bid{At: 11})
 	}
