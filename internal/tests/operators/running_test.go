@@ -71,7 +71,7 @@ func (m *runningModel) top(b rec, expires bool) []rec {
 	return []rec{topText(b.Key, best(all, 3))}
 }
 
-func (m *runningModel) onWallClock(b rec, _ bool) []rec {
+func (m *runningModel) onWallClock(b rec, ttl int64) []rec {
 	if m.now-m.touched[b.Key] >= ttl {
 		m.history[b.Key] = nil
 	}
@@ -118,7 +118,7 @@ func runningOperators(dedupeTTL time.Duration) []runningOperator {
 		}, (*runningModel).top},
 		{"Dedupe", func(in recs, _ ...stream.Option) recs {
 			return stream.Dedupe(byKey(in), "dedupe", dedupeTTL)
-		}, (*runningModel).onWallClock},
+		}, func(m *runningModel, b rec, _ bool) []rec { return m.onWallClock(b, dedupeTTL.Milliseconds()) }},
 		{"DedupeInEventTime", func(in recs, _ ...stream.Option) recs { return inEventTime(in, ttl*ms) }, (*runningModel).inEventTime},
 	}
 }
