@@ -82,7 +82,8 @@
 //     concurrent use, and anything that it remembers is lost at a restart.
 //   - A function with state is created by its constructor once per subtask, and is never
 //     called concurrently. It keeps its state in the handles of package state.
-//   - A record must not be changed after it has been emitted.
+//   - A record must not be changed after it has been emitted. A function may change a record that
+//     it receives: where a stream branches, each consumer that can do so gets a deep copy.
 //   - An error or a panic fails the attempt, unless [FailuresTo] diverts the record. The job
 //     then restarts from its last checkpoint or ends, as its restart strategy decides.
 //   - A recover handles only the function's own panics. A failure of the state backend or of a

@@ -38,7 +38,7 @@ type abilities = ability.Declaration
 // share a destination. An invalid argument fails the job when it starts.
 func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
 	s := &Sink[T]{config: newConfig(to, opts), format: format}
-	private := ability.Private{UsesWatermarks: s.marks}
+	private := ability.Private{UsesWatermarks: s.marks, RecordUse: ability.OnlyReads}
 	if s.layout != "" && s.deadLetters == nil {
 		private.Timestamps = timestamps.Required
 	}

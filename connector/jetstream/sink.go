@@ -166,7 +166,7 @@ func (c *sinkConfig) log() *writeahead.Sink[logRecord] {
 //
 //go:noinline
 func (c *sinkConfig) declare(sink any) abilities {
-	return ability.Declare(sink, ability.Private{Warnings: ability.Of(c.log()).Warnings})
+	return ability.Declare(sink, ability.Private{RecordUse: ability.OnlyEncodes, Warnings: ability.Of(c.log()).Warnings})
 }
 
 //go:noinline

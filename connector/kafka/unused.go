@@ -24,7 +24,7 @@ func (c *sourceConfig) declareFunc(source any) abilities {
 // declare gives a TopicSink the build warnings of the options that need transactions. A WriteAheadSink is another
 // type, and does not inherit them.
 func (c *sinkConfig) declare(sink any) abilities {
-	var private ability.Private
+	private := ability.Private{RecordUse: ability.OnlyEncodes}
 	if c.witness && !c.twoPhase {
 		private.Warnings = append(private.Warnings, "kafka.Witness has no effect without kafka.TwoPhase; remove the option")
 	}

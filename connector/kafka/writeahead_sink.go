@@ -45,7 +45,7 @@ type WriteAheadSink[T any] struct {
 func (s *TopicSink[T]) WriteAhead(prefix string, opts ...writeahead.Option) *WriteAheadSink[T] {
 	w := &WriteAheadSink[T]{topics: *s}
 	w.log = newLogSink(&w.topics.config, prefix, opts)
-	declared := ability.Declare(w, ability.Private{Warnings: ability.Of(w.log).Warnings})
+	declared := ability.Declare(w, ability.Private{RecordUse: ability.OnlyEncodes, Warnings: ability.Of(w.log).Warnings})
 	w.abilities = ability.WithWrites(ability.WithKeyOrder(declared, ability.NeedsKeyOrder(s)), ability.WritesOf(s))
 	return w
 }

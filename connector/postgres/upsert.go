@@ -20,7 +20,8 @@ import (
 // [BatchSize] or [BatchDelay] is reached, and at every checkpoint. It repeats a batch until the
 // server accepts it.
 func UpsertSink[T any](table string, opts ...Option) connector.Sink[T, connector.NoCommit] {
-	ordered := ability.WithKeyOrder(ability.Declaration{}, true)
+	declared := ability.Declare(upsertSink[T]{}, ability.Private{RecordUse: ability.OnlyReads})
+	ordered := ability.WithKeyOrder(declared, true)
 	return upsertSink[T]{ability.WithWrites(ordered, ability.Upserts), newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
 }
 

@@ -49,7 +49,7 @@ func newRowLog(c *config, owner any) *rowLog {
 	upserts := func(table *config) bool { return table.mode == upsertTargetMode }
 	ordered := c.mode == tableMode || slices.ContainsFunc(c.targets, upserts)
 	l := &rowLog{config: c}
-	declared := ability.Declare(owner, ability.Private{Warnings: ability.Of(l.kit(codec.Format{})).Warnings})
+	declared := ability.Declare(owner, ability.Private{RecordUse: ability.OnlyReads, Warnings: ability.Of(l.kit(codec.Format{})).Warnings})
 	writes := ability.Inserts
 	if ordered {
 		writes = ability.Upserts

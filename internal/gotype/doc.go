@@ -1,6 +1,7 @@
 // Package gotype is the layer of reflection on users' types.
 //
 //   - alias: copies of values that point into the memory of the engine.
+//   - deepcopy: copies of records, for the branches of a job.
 //   - dump: any value as one line of text, for dead letters and messages.
 //   - erased: values and slices of a type, for code without type parameters.
 //   - identical: whether two values have the same contents.

@@ -13,9 +13,22 @@ type Private struct {
 	ReassignSplits bool
 	// UsesWatermarks is true for a sink that takes a watermark for the end of the records before it.
 	UsesWatermarks bool
+	RecordUse      RecordUse
 	// Warnings name the options that have no effect where they are used, each with a remedy.
 	Warnings []string
 }
+
+// RecordUse is what a consumer does with the memory to which its records refer. It decides who needs a copy.
+type RecordUse uint8
+
+const (
+	// MayChange is the default.
+	MayChange RecordUse = iota
+	// OnlyReads may keep the records, but does not change them.
+	OnlyReads
+	// OnlyEncodes is OnlyReads for a sink that keeps at most byte slices of a record when Write has returned.
+	OnlyEncodes
+)
 
 // Declaration ties Private to the type of a connector, which embeds the Declaration through an unexported alias.
 // The zero value declares nothing.
@@ -68,6 +81,9 @@ func (d Declaration) declaration() Declaration { return d }
 
 // UsesWatermarks returns Private.UsesWatermarks of a sink.
 func UsesWatermarks(sink any) bool { return privateOf(sink).UsesWatermarks }
+
+// RecordUseOf returns Private.RecordUse of a sink.
+func RecordUseOf(sink any) RecordUse { return privateOf(sink).RecordUse }
 
 func privateOf(connector any) Private {
 	if d := declarationOf(connector); d.private != nil && d.owner == reflect.TypeOf(connector) {

@@ -57,6 +57,7 @@ func (c *Connection) Tapped() *Receiver {
 	if c.Consumer != nil {
 		if edge, ok := c.Consumer.Inputs[c.Port].Body.(EdgeFactory); ok {
 			r.records = edge.Layout().Records.Reflect
+			r.access = c.access(r.records)
 		}
 	}
 	return r

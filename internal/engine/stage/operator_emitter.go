@@ -22,6 +22,8 @@ type Emitter struct {
 	passed Rows
 	origin expansion
 
+	branches branches
+
 	// Emit borrows the memory of rows from spare, and Flush returns it in lender. Otherwise each emitter would keep the memory
 	// of its largest batch, which is 41 MB in all for bench/shop at -p 16 -scale 20. Out and EmitAt do not borrow, because
 	// every job compiles their code again.
@@ -44,6 +46,7 @@ func (e *Emitter) Connect(r *Receiver) error {
 		return fmt.Errorf("output of %v cannot be connected to an input of %v", e.Records(), r.records)
 	}
 	e.to = append(e.to, r)
+	e.planCopies(false)
 	return nil
 }
 
@@ -159,8 +162,14 @@ func (e *Emitter) deliver(b *Rows) {
 	if e.out != nil {
 		e.out.Add(int64(b.Vals.Len))
 	}
-	for _, r := range e.to {
-		if err := r.Receive(b); err != nil {
+	for i, r := range e.to {
+		var err error
+		if e.branches.getsCopy(i) {
+			err = e.branches.deliverCopy(b, r)
+		} else {
+			err = r.Receive(b)
+		}
+		if err != nil {
 			e.err = err
 			return
 		}

@@ -35,6 +35,20 @@ func IsOpaqueMessage(t reflect.Type) bool {
 	return IsMessage(t) && strings.HasPrefix(t.Field(0).Tag.Get("protogen"), "opaque.") && hasMessageMethods(t)
 }
 
+// IsPlainMessage reports whether t is a message whose data are its exported fields and the bytes of its unknown fields.
+func IsPlainMessage(t reflect.Type) bool {
+	if !IsMessage(t) {
+		return false
+	}
+	for f := range t.Fields() {
+		isData := f.IsExported() && IsDeclaredField(f) || f.Name == "unknownFields"
+		if !isData && !IsMessageCache(t, f) {
+			return false
+		}
+	}
+	return true
+}
+
 // HoldsMessage reports whether IsMessage is true for t or for a part of t at any depth.
 func HoldsMessage(t reflect.Type) bool { return holdsMessage(t, map[reflect.Type]bool{}) }
 

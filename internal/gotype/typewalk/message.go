@@ -60,3 +60,14 @@ func (m *Message) OneofCases(f reflect.StructField) (cases []reflect.Type) {
 	}
 	return cases
 }
+
+// ClonesMessage reports whether CloneMessage accepts t, which is true for generated and for dynamic messages.
+func ClonesMessage(t reflect.Type) bool {
+	isDynamic := t.PkgPath() == "google.golang.org/protobuf/types/dynamicpb"
+	return (IsMessage(t) || isDynamic) && hasMessageMethods(t)
+}
+
+// CloneMessage is proto.Clone for the message of the type t at p.
+func CloneMessage(t reflect.Type, p unsafe.Pointer) unsafe.Pointer {
+	return reflect.ValueOf(proto.Clone(reflect.NewAt(t, p).Interface().(proto.Message))).UnsafePointer()
+}

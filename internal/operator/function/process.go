@@ -127,6 +127,7 @@ func (f *function) declare(op *operator.Unkeyed) (operator.States, error) {
 	if f.spec.construct == nil {
 		return operator.RegistryStates(r), nil
 	}
+	stage.SeparateOutputs(op.Main, op.Sides)
 	op.EnterUserCode()
 	f.op, f.Instance = op, f.spec.construct(r)
 	f.Call.Op = op

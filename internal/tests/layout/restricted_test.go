@@ -18,6 +18,7 @@ var rawUsers = map[string]string{
 	"internal/encoding/jsonplan":          "reads and writes the fields of every JSON record by offset",
 	"internal/encoding/wire":              "encodes the records that pass between processes, including unexported fields",
 	"internal/engine/stage":               "scatters the records of a keyed edge in a loop that must fit into registers",
+	"internal/gotype/deepcopy":            "copies the records of each further branch by field offsets",
 	"internal/gotype/erased":              "implements the checked references",
 	"internal/gotype/identical":           "compares the rows of tables by field offsets",
 	"internal/gotype/tiebreak":            "compares records by field offsets within rankings",
