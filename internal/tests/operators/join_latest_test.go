@@ -34,28 +34,30 @@ func (m *latestModel) join(c joinInputs) texts {
 	return stream.LatestJoin(c, "join", millis(m.ttl), innerText, opts...)
 }
 
-func (m *latestModel) emit(a rec, b *rec) {
+func (m *latestModel) emit(a rec, b *rec, at int64) {
 	if b != nil || m.left {
-		m.results = append(m.results, timed(leftText(a, b), max(a.At, m.wm+1)))
+		m.results = append(m.results, timed(leftText(a, b), at))
 	}
 }
 
 func (m *latestModel) release(b *rec, ends func(arrived) bool) {
 	m.waiting = slices.DeleteFunc(m.waiting, func(a arrived) bool {
 		if ends(a) {
-			m.emit(a.rec, b)
+			m.emit(a.rec, b, max(a.At, m.wm+1))
 		}
 		return ends(a)
 	})
 }
 
 func (m *latestModel) record(a rec) {
-	if v, ok := m.values[a.Ref]; ok && m.now < v.when+m.ttl {
-		m.emit(a, &v.rec)
-		return
+	switch v, ok := m.values[a.Ref]; {
+	case ok && m.now < v.when+m.ttl:
+		m.emit(a, &v.rec, a.At)
+	case m.wait == 0:
+		m.emit(a, nil, a.At)
+	default:
+		m.waiting = append(m.waiting, arrived{a, m.now})
 	}
-	m.waiting = append(m.waiting, arrived{a, m.now})
-	m.advanceClock(0)
 }
 
 func (m *latestModel) value(b rec) {
