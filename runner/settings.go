@@ -176,7 +176,6 @@ func (j *job) check(onFlink bool) error {
 // warnings returns messages about settings that are valid but probably mistakes.
 func (j *job) warnings() []string {
 	out := append(slices.Clone(j.values.Warnings()), j.graph.Warnings()...)
-	out = append(out, j.plan.OrderWarnings()...)
 	const little = 1 << 20
 	if n := config.Get[int64](j.values, config.LSMMemory); n > 0 && n < little {
 		out = append(out, fmt.Sprintf("%s is %d bytes: nearly all state will be read from disk and written back each time", config.LSMMemory, n))

@@ -32,7 +32,9 @@ func begin(id, kind string, opts []Option, inputs ...declare.Input) *declare.Cal
 	return declare.Begin(id, kind, optionConverter{}.Unwrap(opts), inputs...)
 }
 
-// Parallelism sets the number of subtasks of an operator.
+// Parallelism sets the number of subtasks of an operator. The default is the job's parallelism or, where a rebalance
+// would lose the order of a key, that of the operator's input. More subtasks than the input has are an error before a
+// table, the values of a latest join, LatestBy, or a sink in which the last record of a key wins.
 func Parallelism(n int) Option { return setting(func(c *declare.Call) { c.Parallelism = n }) }
 
 // Named sets the operator's display name. State is matched by id, so the name may change freely.

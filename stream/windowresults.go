@@ -40,7 +40,7 @@ func EmitEmptyWindows(d time.Duration) Option {
 // The operator stores the latest records until their windows are removed, and takes RecordCodec and MigrateRecords for
 // them. Each firing aggregates them again, in the order of their times and ids. It needs at least the AllowedLateness
 // of the windows before it, and its trigger must not purge. The records of an id must arrive in order, so do not
-// rebalance them between the two operators, which a Map with another parallelism also does.
+// call Rebalance between the two operators.
 //
 // A restore may add the option. What the open windows have aggregated until then stays in their results.
 func LatestBy[In any, ID comparable](id func(In) ID) Option {

@@ -22,6 +22,9 @@ const (
 	Hash Partition = "hash"
 	// Rebalance distributes batches round-robin.
 	Rebalance Partition = "rebalance"
+	// Pinned sends all records of a subtask to one subtask, whose index is the same modulo the consumer's parallelism.
+	// Only a CrossEdge has it.
+	Pinned Partition = "pinned"
 	// Broadcast sends every record to every subtask.
 	Broadcast Partition = "broadcast"
 	// Custom sends a record to the subtask that a function of the user selects.
@@ -129,7 +132,7 @@ type Node struct {
 	Intended bool
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
-	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
+	// Parallelism is the number of subtasks, or 0 for that of the job or of the input; see Graph.Plan.
 	Parallelism int
 	// Inputs are the incoming edges, in port order.
 	Inputs []Edge
@@ -156,6 +159,8 @@ type Windows struct {
 	SelectsResults bool
 	// LosesResults is true if a window has no result once stream.DeleteWhen has removed all its records.
 	LosesResults bool
+	// Commutative is true if the windows have an aggregator whose result does not depend on the order of the records.
+	Commutative bool
 	// Retracts is true with stream.Retract.
 	Retracts bool
 	// KeepsLatest is true if a record replaces an earlier one; see stream.LatestBy. With Deletes it can also remove it.

@@ -19,8 +19,8 @@ type Layout struct {
 	Links    []Link
 	// home has the index of the vertex for each stage of PlanScalable, whose heads include those of Plan.
 	home map[string]int
-	// leaders is the result of leadersOf.
-	leaders map[string]string
+	// scalable is the result of PlanScalable.
+	scalable *Plan
 }
 
 // Vertex is the unit that a cluster schedules and scales.
@@ -54,7 +54,7 @@ func (p *Plan) Depths() map[*Stage]int {
 
 // SeparateLayout gives each stage of a result of PlanScalable its own vertex.
 func SeparateLayout(scalable *Plan) *Layout {
-	l := &Layout{Plan: scalable, home: map[string]int{}, leaders: leadersOf(scalable)}
+	l := &Layout{Plan: scalable, home: map[string]int{}, scalable: scalable}
 	for i, s := range scalable.Stages {
 		l.Vertices = append(l.Vertices, &Vertex{ID: s.ID, Parallelism: s.Head().Parallelism, Stages: []*Stage{s}})
 		l.home[s.ID] = i
@@ -74,7 +74,7 @@ func SharedLayout(scalable, fused *Plan) *Layout {
 		c := class{depths[s], s.Head().Parallelism}
 		members[c] = append(members[c], s)
 	}
-	l := &Layout{Plan: fused, Shared: true, home: map[string]int{}, leaders: leadersOf(scalable)}
+	l := &Layout{Plan: fused, Shared: true, home: map[string]int{}, scalable: scalable}
 	order := func(a, b class) int { return cmp.Or(a.depth-b.depth, a.parallelism-b.parallelism) }
 	for i, c := range slices.SortedFunc(maps.Keys(members), order) {
 		v := &Vertex{ID: fmt.Sprint("depth ", c.depth), Parallelism: c.parallelism}
@@ -111,44 +111,17 @@ func (l *Layout) LinkIndex(index int, e CrossEdge) int {
 	return slices.Index(l.Links, l.linkOf(e))
 }
 
-// ByStage converts the parallelism of each vertex to the argument of PlanScalable and PlanFused. A stage that
-// has a leader gets the leader's parallelism, and can so have more or fewer subtasks than its vertex has tasks.
+// ByStage converts the parallelism of each vertex to the argument of PlanScalable and PlanFused. A stage that takes the
+// parallelism of its input can have more or fewer subtasks than its vertex has tasks.
 func (l *Layout) ByStage(byVertex []int) map[string]int {
 	byStage := make(map[string]int, len(l.home))
-	for id, vertex := range l.home {
-		byStage[id] = byVertex[vertex]
-	}
-	for id, leader := range l.leaders {
-		byStage[id] = byStage[leader]
+	byNode := map[*Node]int{}
+	for _, s := range l.scalable.Stages {
+		subtasks := l.scalable.order.parallelism(s.Head(), byVertex[l.VertexOf(s)], func(n *Node) int { return byNode[n] })
+		byStage[s.ID] = subtasks
+		for _, n := range s.Nodes {
+			byNode[n] = subtasks
+		}
 	}
 	return byStage
-}
-
-// leadersOf returns the stages that must keep the parallelism of an earlier stage, with the ID of that leader. They are
-// the stages that assign event time, and those that lead to them on Forward edges. If their input were rebalanced, a
-// subtask would mix the records of several producers, and those of the slower producers would be late.
-func leadersOf(p *Plan) map[string]string {
-	leaders := map[string]string{}
-	for _, s := range p.Stages {
-		if !s.Head().ReplacesEventTime() {
-			continue
-		}
-		var followers []string
-		for ; s.keepsOrder(); s = s.Inputs[0].From {
-			followers = append(followers, s.ID)
-		}
-		for _, id := range followers {
-			leaders[id] = s.ID
-		}
-	}
-	return leaders
-}
-
-// keepsOrder reports whether the job's code connects each subtask of s with exactly one producer.
-func (s *Stage) keepsOrder() bool {
-	if len(s.Inputs) != 1 || s.Head().Keyed {
-		return false
-	}
-	in := s.Inputs[0]
-	return in.Edge.Partition == Forward && in.Producer.Parallelism == in.Consumer.Parallelism
 }

@@ -20,6 +20,8 @@ type Plan struct {
 	Bounded bool
 	// Settings are those of the graph.
 	Settings settings.Settings
+
+	order keyOrder
 }
 
 // Stage is a tree of chained operators. They run on one goroutine per subtask and pass batches by
@@ -55,7 +57,7 @@ type CrossEdge struct {
 	From, To *Stage
 	// Producer is a node of From, Consumer the head of To.
 	Producer, Consumer *Node
-	// Partition is that of Edge, but Rebalance for a Forward edge between
+	// Partition is that of Edge, but Rebalance or Pinned for a Forward edge between
 	// stages of different parallelism.
 	Partition Partition
 	// Port is the index of the edge in Consumer.Inputs.
@@ -66,20 +68,38 @@ type CrossEdge struct {
 func (s *Stage) Head() *Node { return s.Nodes[0] }
 
 // Plan divides the graph, which must be valid, into stages. parallelism applies to the nodes that
-// do not set their own. If maxParallelism is 0, each stage derives its number of key groups from
-// its parallelism.
+// do not set their own, unless a rebalance would lose an order that matters: such a node takes the parallelism of
+// its input. If maxParallelism is 0, each stage derives its number of key groups from its parallelism.
 //
 // A node joins the stage of its producer if it has one input, a Forward edge and the same
 // parallelism, is not asynchronous, keeps the event time of its input, and does not need a WatermarkDelay of the producer.
 // Otherwise it is the head of a new stage. An InPlace edge counts as a Forward edge.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
-	of := func(n *Node) int { return cmp.Or(n.Parallelism, parallelism) }
-	return g.plan(of, of, maxParallelism, true)
+	order := keyOrderOf(g.Nodes)
+	of := make(map[*Node]int, len(g.Nodes))
+	lookUp := func(n *Node) int { return of[n] }
+	for _, n := range g.Nodes {
+		of[n] = order.parallelism(n, cmp.Or(n.Parallelism, parallelism), lookUp)
+	}
+	p, err := g.plan(lookUp, lookUp, maxParallelism, true)
+	if err != nil {
+		return nil, err
+	}
+	// The other plans pin these edges, because a cluster that rescales a running job must not make it fail.
+	var v validation
+	for _, e := range p.Edges() {
+		order.checkParallelism(&v, e)
+	}
+	if err := errors.Join(v.errs...); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // PlanScalable is like Plan, but its stages are the same for every parallelism, so that a cluster
 // can rescale them one by one. A node that sets its own parallelism never shares a stage with a node
-// that does not, and every keyed operator heads a stage. byStage overrides the parallelism of the stages whose IDs it contains.
+// that does not, and every keyed operator heads a stage. byStage overrides the parallelism of the stages whose
+// IDs it contains, except for those that take the parallelism of their input.
 func (g *Graph) PlanScalable(parallelism int, byStage map[string]int, maxParallelism int) (*Plan, error) {
 	return g.planByStage(parallelism, byStage, maxParallelism, false)
 }
@@ -99,7 +119,7 @@ func (g *Graph) planByStage(parallelism int, byStage map[string]int, maxParallel
 // plan chains only nodes of the same class. parallelism is called for the head of each stage. It chains
 // InPlace edges only if fuse is true.
 func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fuse bool) (*Plan, error) {
-	p := &Plan{Job: g.Job, Bounded: g.Bounded(), Settings: g.Settings}
+	p := &Plan{Job: g.Job, Bounded: g.Bounded(), Settings: g.Settings, order: keyOrderOf(g.Nodes)}
 	home := make(map[*Node]*Stage, len(g.Nodes))
 	var v validation
 	for _, n := range g.Nodes {
@@ -109,7 +129,7 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 			home[n] = s
 			continue
 		}
-		par := parallelism(n)
+		par := p.order.parallelism(n, parallelism(n), func(from *Node) int { return home[from].Parallelism })
 		s := &Stage{ID: n.ID, Nodes: []*Node{n}, Parallelism: par, MaxParallelism: maxParallelism}
 		if maxParallelism == 0 {
 			s.MaxParallelism = keygroup.DefaultMax(par)
@@ -157,10 +177,8 @@ func (p *Plan) connect(home map[*Node]*Stage) {
 	for _, to := range p.Stages {
 		for port, e := range to.Head().Inputs {
 			from := home[e.From]
-			c := CrossEdge{Edge: e, From: from, To: to, Producer: e.From, Consumer: to.Head(), Partition: e.Partition, Port: port}
-			if e.Partition == Forward && from.Parallelism != to.Parallelism {
-				c.Partition = Rebalance
-			}
+			c := CrossEdge{Edge: e, From: from, To: to, Producer: e.From, Consumer: to.Head(), Port: port}
+			c.Partition = p.order.partition(c.Consumer, e, from.Parallelism, to.Parallelism)
 			to.Inputs = append(to.Inputs, c)
 			from.Outputs = append(from.Outputs, c)
 		}

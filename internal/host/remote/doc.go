@@ -10,7 +10,7 @@
 // runs one subtask for each stage of its vertex. These subtasks share the credit, the control messages and
 // the carriers, but each has its own goroutine, queues and grants.
 //
-// A stage that assigns event time keeps the parallelism of its producer, whatever the host gives its vertex. The tasks
+// A stage whose records must stay in order keeps the parallelism of its producer, whatever the host gives its vertex. The tasks
 // take its subtasks in turn: of three subtasks, two tasks run two and one, and the last of four tasks runs none.
 // An element names the task of its consumer. The edge and the producer then identify the subtask.
 //

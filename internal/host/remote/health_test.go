@@ -3,13 +3,10 @@
 package remote_test
 
 import (
-	"context"
 	"errors"
-	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/connector"
@@ -117,28 +114,5 @@ func TestMetricsOfFunctionsReachTheHostAndTheMaster(t *testing.T) {
 		"late": int64(0), "gauge_late": 3.5, "histogram_size_count": 2.0, "histogram_size_sum": 2.0, "histogram_size_le_minus0_5": 1.0, "histogram_size_le_2": 1.0,
 	} {
 		e.await("the gauge "+name, func() bool { return e.Gauge(3, "op", name) == value })
-	}
-}
-
-// rebalanceWarnings counts the warnings about rebalanced records.
-type rebalanceWarnings struct{ atomic.Int32 }
-
-func (w *rebalanceWarnings) Write(line []byte) (int, error) {
-	w.Add(int32(strings.Count(string(line), "lose their order")))
-	return len(line), nil
-}
-
-func TestEachStageHasItsOwnParallelism(t *testing.T) {
-	f := newFixture(t)
-	var warnings rebalanceWarnings
-	f.job.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
-	f.build(func(j *stream.Job) stream.Stream[record] {
-		return count(stream.AsyncMap(read(j, "in", newFeed(500).release(500)), "call", func(_ context.Context, r record) (record, error) { return r, nil }))
-	})
-	f.byStage = []int{1, 3, 2}
-	f.start().finish()
-	f.wantRows(counts, countsOf(500))
-	if n := warnings.Load(); n != 1 {
-		t.Errorf("%d warnings, want one for the edge to the asynchronous operator", n)
 	}
 }

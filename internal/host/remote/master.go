@@ -211,8 +211,7 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 	if err := m.connect(); err != nil {
 		return err
 	}
-	m.warnOfRebalancing()
-	m.warnOfUnscaledStages()
+	m.logUnscaledStages()
 	m.broadcast(command{Start: s})
 	if err := m.await(m.ctx, m.ready); err != nil {
 		return err
@@ -221,26 +220,12 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 	return nil
 }
 
-// warnOfRebalancing reports the edges that keep the order of their records in the job's own plan, but
-// not at the parallelisms that the cluster has chosen.
-func (m *masterAttempt) warnOfRebalancing() {
-	for _, e := range m.master.Plan().Edges() {
-		if e.Partition != e.Edge.Partition && e.Producer.Parallelism == e.Consumer.Parallelism {
-			m.log.Warn("the cluster runs two connected stages at different parallelisms, so their records are "+
-				"rebalanced and lose their order, which can make them late for a later AssignEventTime; "+
-				"if the order matters, give both vertices the same parallelism and exclude them from autoscaling",
-				"from", e.From.ID, "to", e.To.ID)
-		}
-	}
-}
-
-// warnOfUnscaledStages reports the stages that do not take the parallelism of their vertex.
-func (m *masterAttempt) warnOfUnscaledStages() {
+// logUnscaledStages reports the stages that do not take the parallelism of their vertex.
+func (m *masterAttempt) logUnscaledStages() {
 	for _, s := range m.master.Plan().Stages {
 		if tasks := m.begin.parallelism[m.layout.VertexOf(s)]; tasks != s.Parallelism {
-			m.log.Warn("a stage keeps the parallelism of its input instead of that of its vertex, because "+
-				"AssignEventTime needs the records in their order; scale both vertices together, or put "+
-				"stream.Rebalance after AssignEventTime to scale the later operators on their own",
+			m.log.Info("a stage takes the parallelism of its input instead of that of its vertex, so that its records keep "+
+				"their order; scale both vertices together, or put stream.Rebalance before the stage if the order does not matter",
 				"stage", s.ID, "subtasks", s.Parallelism, "vertex_parallelism", tasks)
 		}
 	}

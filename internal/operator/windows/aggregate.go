@@ -193,6 +193,11 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 	if c.Valid() && c.Windows.Deletes {
 		c.Windows.LosesResults = !a.hasEmptyResult()
 	}
+	order, ok := a.given.(interface{ Commutative() bool })
+	commutative := ok && order.Commutative()
+	if c.Windows != nil { // Invalid windows have no description.
+		c.Windows.Commutative = commutative
+	}
 	if c.Valid() && s.EmptyFor > 0 && s.construct == nil && !a.hasEmptyResult() {
 		c.Failf("EmitEmptyWindows: the aggregator %s has no result for an empty window; "+
 			"use stream.ProcessWindow, whose function is called for such a window too", s.Kind)
@@ -202,7 +207,7 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 			return &generalOp{base: base{spec: s, agg: a}, bind: bindAccumulators}
 		})
 	}
-	if order, ok := a.given.(interface{ Commutative() bool }); ok && order.Commutative() && s.latest == nil {
+	if commutative && s.latest == nil {
 		edge := a.preAggregate(c.In[0].Edge)
 		for i := range c.Inputs {
 			c.Inputs[i].Body = edge

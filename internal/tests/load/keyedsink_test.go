@@ -5,6 +5,7 @@ package load
 import (
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/connector/kafka"
@@ -15,14 +16,14 @@ import (
 )
 
 func TestKeyedToKeepsTheOrderThatARebalanceLoses(t *testing.T) {
-	s := newSeries(t, "feed the sink with stream.KeyedTo")
+	s := newSeries(t, "")
 	const perRun = 10_000
-	s.run(func(j *stream.Job) numbers {
-		in := stream.From(j, "a", s.topic("a"))
-		stream.To(in, "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(2))
-		return in
+	err := runner.Run(t.Context(), "spread", func(j *stream.Job) {
+		stream.To(stream.From(j, "a", s.topic("a")), "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(5))
 	}, runner.WithParallelism(4))
-	s.wantWarnings(1)
+	if err == nil || !strings.Contains(err.Error(), "feed the sink with stream.KeyedTo") {
+		t.Fatalf("a sink with more subtasks than its input gives the error %v", err)
+	}
 	for i, subtasks := range []int{2, 5} {
 		s.put("a", 0, i*perRun, (i+1)*perRun)
 		s.run(func(j *stream.Job) numbers {
@@ -31,7 +32,6 @@ func TestKeyedToKeepsTheOrderThatARebalanceLoses(t *testing.T) {
 			return in
 		}, runner.WithParallelism(4))
 	}
-	s.wantWarnings(0)
 	seen := map[int]int{}
 	for _, value := range kafkatest.Values(s.broker.Await("b", 2*perRun)) {
 		n, err := strconv.Atoi(value)
