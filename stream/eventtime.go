@@ -9,12 +9,14 @@ import (
 
 // AssignEventTime replaces the timestamps and the watermarks of a stream with those of a strategy, as Flink's
 // assignTimestampsAndWatermarks does. Use it if the time of a record is known only after a transformation. Otherwise
-// pass the strategy to From, which tracks each split separately and knows whether a split is really empty. The source
-// of s needs no strategy. The id identifies the watermark in snapshots.
+// pass the strategy to From, which also orders files and waits for new splits. The source of s needs no strategy. The id
+// identifies the watermarks in snapshots.
 //
-// Each subtask treats all that it receives as one split, so the out-of-orderness bound must hold across the splits and
-// the subtasks that it reads from. The default parallelism is that of the preceding operator, unless s is repartitioned
-// or a union. Watermarks follow at the job's watermark interval, and punctuated ones immediately.
+// If no keyed operator or shuffle lies between the sources and the operator, each split has its own watermark. A split
+// counts while it has a backlog, and from its first record that reaches the operator. Files that wait for a reader hold
+// event time. Otherwise each subtask treats all that it receives as one split, so the out-of-orderness bound must hold
+// across the splits and the subtasks that it reads from. The default parallelism is that of the preceding operator, unless
+// s is repartitioned. Watermarks follow at the job's watermark interval, and punctuated ones immediately.
 //
 // A subtask holds back event time until it gets a record, unless its input has ended or is idle, as that of a source
 // subtask without splits is. The timeouts of Idle and FollowWallClock run while the subtask waits for records, whatever

@@ -75,6 +75,7 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, spli
 
 func (e *enumerator) Start() error {
 	e.retry = connector.NewRetry(e.ctx.Context(), "listing files")
+	jobcontext.From(e.ctx.Context()).DeclareSplitQueue(func() bool { return len(e.unassigned) > 0 })
 	e.ownBegun()
 	switch {
 	case e.config.every > 0:

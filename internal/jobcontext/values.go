@@ -110,6 +110,9 @@ type ForEnumerator struct {
 	// an enumerator that needs an answer of a reader before it assigns the restored splits. Both functions must be called
 	// on the enumerator's goroutine. They do nothing in any other context.
 	DelayFirstSplits func() (done func() error)
+	// DeclareSplitQueue is for an enumerator that assigns its splits on request. queued reports whether any wait for a
+	// reader, and stream.AssignEventTime holds event time while they do. Both are called on the enumerator's goroutine.
+	DeclareSplitQueue func(queued func() bool)
 }
 
 type key struct{}
@@ -144,6 +147,7 @@ var outsideJob = Values{
 		DeclareAcknowledgments: func() {},
 		LimitFailures:          func(*FailureLimit) {},
 		DelayFirstSplits:       func() func() error { return func() error { return nil } },
+		DeclareSplitQueue:      func(func() bool) {},
 	},
 	ForReader: ForReader{
 		DeclareQueue: func(Queue) {},

@@ -93,7 +93,7 @@ func describeCause(cause inputtime.Cause, origin string) string {
 			"raise or remove the timeout of Idle"
 	case inputtime.Mixing:
 		return "several partitions or files were mixed before " + origin + " assigned event time: " +
-			"pass the watermark strategy to stream.From, which has a watermark for each split"
+			"assign it before the KeyBy or other shuffle, or pass the watermark strategy to stream.From"
 	}
 	return "no split is out of order or was idle in this run: " +
 		"if the strategy has FollowWallClock, raise its lag; " +

@@ -49,6 +49,8 @@ type Stage struct {
 	Pauses []*Node
 	// StartsPaused is true if the head is among the Pauses of any stage, or reads from such a source.
 	StartsPaused bool
+	// TracksSplits is true for an assigner that keeps the splits of its sources apart, and for the stages before it.
+	TracksSplits bool
 }
 
 // CrossEdge is an edge between two stages.
@@ -144,6 +146,7 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 		return nil, err
 	}
 	p.connect(home)
+	p.trackSplits()
 	p.trackLoads()
 	p.trackBacklogs()
 	p.trackExpiry()

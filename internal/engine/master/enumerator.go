@@ -152,6 +152,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		v.RequestCheckpoint, v.DeclareAcknowledgments = e.checkpoint, e.declareAcknowledgments
 		v.LimitFailures = e.failureLimit.Store
 		v.DelayFirstSplits = e.delayFirstSplits
+		v.DeclareSplitQueue = func(queued func() bool) { e.first.queued = queued }
 	})
 	defer func() {
 		cancel()
@@ -314,7 +315,7 @@ func (e *enumerator) restart(readers []newReader, checkpoint int64) {
 			if err := e.inner.AddReader(r.subtask); err != nil {
 				return err
 			}
-			if r.hasTimes {
+			if r.hasTimes || e.first.always {
 				e.first.waiting = append(e.first.waiting, r.subtask)
 			}
 		}

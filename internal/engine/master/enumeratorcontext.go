@@ -42,6 +42,7 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 	mayAddSplits := len(ev.Splits) > 0 || ev.Custom != nil // A reader can open a split on any event of its own.
 	ev.Seq, ev.FirstWatermark = e.frontier.Send(subtask, mayAddSplits), e.frontier.Sending()
 	ev.Wait = e.frontier.SendingWait()
+	ev.SplitsQueued = e.first.queued != nil && e.first.queued()
 	send := func() { e.readers[subtask].PostEvent(ev) }
 	if e.held {
 		e.outbox = append(e.outbox, send)

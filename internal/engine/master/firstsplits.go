@@ -6,14 +6,28 @@ import "github.com/weirstream/weir/internal/engine/stage"
 // late. An enumerator looks for them when it starts, either at once or in calls of CallAsync without a delay. A hybrid
 // source also waits for an answer of each reader. This file tells the readers when all that is done.
 
+// An assigner that keeps the splits apart needs the same event, and must also know whether splits remain unassigned.
+
 // firstSplits belongs to the enumerator's goroutine.
 type firstSplits struct {
 	// started is true once the enumerator has started and knows all readers.
 	started bool
 	// delays counts the calls of that start whose first result has not been handled, and the other delays.
 	delays int
-	// waiting lists the subtasks whose readers have watermarks to restore.
+	// waiting lists the subtasks whose readers await the event. always is graph.Stage.TracksSplits.
 	waiting []int
+	always  bool
+	// queued is the argument of jobcontext.Values.DeclareSplitQueue, or nil.
+	queued func() bool
+}
+
+// alwaysAnnounceFirstSplits makes each reader await the event. It must precede run.
+func (e *enumerator) alwaysAnnounceFirstSplits() {
+	e.first.always = true
+	e.first.waiting = nil
+	for subtask := range e.readers {
+		e.first.waiting = append(e.first.waiting, subtask)
+	}
 }
 
 // awaitFirstResult wraps the handler of an immediate call of CallAsync.

@@ -137,6 +137,9 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID].feedsEventTime = neededOrigins[n]
 			m.enumerators[n.ID].options = m.cfg.Checkpoint
 			m.enumerators[n.ID].checkpoint = func() { m.requestCheckpoint(m.enumerators[n.ID]) }
+			if s.TracksSplits {
+				m.enumerators[n.ID].alwaysAnnounceFirstSplits()
+			}
 		}
 	}
 	m.coordinator, err = coord.New(coord.Config{

@@ -41,6 +41,8 @@ const (
 	Unpaused
 	// ReadUntil follows all records that were written to the sources before Time on the wall clock; see expiry.go.
 	ReadUntil
+	// Splits carries changes of the splits from which the channel's records come; see time_splits.go.
+	Splits
 )
 
 // Element is what travels through a channel, in order.
@@ -51,8 +53,9 @@ type Element struct {
 	Time    int64
 	Batch   Batch
 	Barrier *Barrier
-	// Notices is shared by all channels, and must not be changed.
+	// Notices and Splits are shared by all channels, and must not be changed.
 	Notices *[]inputtime.Notice
+	Splits  *[]SplitChange
 }
 
 // mayWait reports whether e is a watermark other than the final one. Only such an element may wait in a queue without

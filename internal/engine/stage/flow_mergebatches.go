@@ -24,6 +24,9 @@ func (t *Task) mergeQueued(first int, b *Rows, now time.Time) *Rows {
 			if t.blocked[i] || t.port(i) != port {
 				continue
 			}
+			if t.Splits != nil && i != first { // A batch has the records of one split.
+				continue
+			}
 			e, ok := t.poll(i)
 			if !ok {
 				continue

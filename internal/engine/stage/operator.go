@@ -131,8 +131,10 @@ type SourceEvent struct {
 	// NoMoreSplits is true if no further splits will be assigned.
 	NoMoreSplits bool
 	// FirstSplitsAssigned follows the splits that the enumerator has restored or found at its start. The
-	// engine sends it only if the snapshot has the event time of splits.
+	// engine sends it only if the snapshot has the event time of splits, or with graph.Stage.TracksSplits.
 	FirstSplitsAssigned bool
+	// SplitsQueued is true if the enumerator has further splits that wait for a reader. It accompanies any event.
+	SplitsQueued bool
 	// Custom is an event that the source defines.
 	Custom any
 }

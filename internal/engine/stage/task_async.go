@@ -16,6 +16,10 @@ type Asynchronous interface {
 	// Fence queues a watermark of the input after the records received so far. A watermark that
 	// is not above the previous one has no effect.
 	Fence(wm int64)
+	// QueueSplits queues changes after the records received so far, behind a fence. ReleasedSplits returns the changes
+	// whose fence Emit has passed since the last call.
+	QueueSplits([]SplitChange)
+	ReleasedSplits() []SplitChange
 	// Emit emits at most limit results, and returns the number of records that it has emitted or postponed. It stops
 	// after the first fence that no record precedes any more.
 	Emit(limit int) (n int, err error)
@@ -129,6 +133,12 @@ func (t *Task) emitResults() (did bool, err error) {
 		return true, err
 	}
 	t.pacer.Handled(n)
+	changes := t.async.ReleasedSplits()
+	if len(changes) > 0 {
+		if err := t.passSplits(changes); err != nil {
+			return true, err
+		}
+	}
 	wm, empty := t.async.Released()
 	if empty && t.endsAfterResults() {
 		return true, t.beginClosing()
@@ -139,7 +149,7 @@ func (t *Task) emitResults() (did bool, err error) {
 	}
 	idle := empty && t.async.idle
 	if wm <= t.wm && idle == t.idle {
-		return n > 0, nil
+		return n > 0 || len(changes) > 0, nil
 	}
 	// The results must precede the idle status, which flushes only the writers.
 	if err := t.flush(flushChain, forced); err != nil {

@@ -154,7 +154,10 @@ func (t *Task) receive(ch int, e Element) error {
 	t.rejoiners[ch].observe(t.Inputs[ch], e, t.combiner.Watermark())
 	switch e.Kind {
 	case Data:
-		t.sendNotices()                    // Later tasks must learn that a source has woken up before they get its records.
+		t.sendNotices() // Later tasks must learn that a source has woken up before they get its records.
+		if err := t.switchSplit(ch); err != nil {
+			return err
+		}
 		if t.advancing || t.async != nil { // The pace of an Asynchronous operator is that of its results.
 			t.pacer.readAhead(e.Batch.Len())
 		} else {
@@ -191,6 +194,8 @@ func (t *Task) receive(ch int, e Element) error {
 		t.receiveEnd(ch, e.Kind)
 	case ReadUntil:
 		t.receiveReadUntil(ch, e.Time)
+	case Splits:
+		return t.receiveSplits(ch, *e.Splits)
 	case Unpaused:
 		t.unpause()
 	case Withdrawn:

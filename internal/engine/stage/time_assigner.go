@@ -11,6 +11,8 @@ type TimeAssigner interface {
 	// OnForward gives the operator the function that makes the task active and passes on a watermark within a batch. The
 	// watermark may be math.MinInt64.
 	OnForward(func(wm int64) error)
+	// ChangeSplits takes changes between two batches. It is called only with Context.TracksSplits.
+	ChangeSplits([]SplitChange)
 	// Watermark returns the operator's event time and whether it is idle. input is the watermark of the inputs, and
 	// inputIdle is true if all that have not ended are idle. reading is true if the task was free to read all inputs
 	// since the last call, and none of their sources waits for a load.

@@ -69,7 +69,7 @@ func (t *Task) notify(event inputtime.Event, millis int64) {
 		return
 	}
 	// The disorder may come from splits that were mixed before this assigner, which is another cause of late records.
-	if event == inputtime.Disordered && t.combiner.MixesSplits() {
+	if event == inputtime.Disordered && t.Splits == nil && t.combiner.MixesSplits() {
 		event = inputtime.Mixed
 	}
 	n := &t.notices

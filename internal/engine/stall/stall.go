@@ -141,7 +141,7 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		s.Source, s.Cause = "", "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
 	case h.AwaitsInput:
 		s.Cause = source + " has nothing to read, and waits for its next file or partition; add Idle or FollowWallClock to the watermark strategy to limit that"
-	case h.source.ReplacesEventTime():
+	case h.source.ReplacesEventTime() && h.ID == "":
 		s.Cause = fmt.Sprintf("subtask %d of %s has %s; if the subtask gets no records, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
 			h.subtask, source, describeWatermark(h.Watermark))
 	case h.ID == "":

@@ -107,6 +107,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	}
 	task.Topology = w.timeRoutes.topology(s.stage, c.Producers)
 	task.Origin = w.timeRoutes.origins[s.stage]
+	task.Splits = w.splitRoutes(s.stage, &c)
 	if !w.cfg.Stepped { // A harness pauses no source, and its test sets the watermarks.
 		task.PausedInputs = pausedInputs(s.stage, c.Producers)
 		task.Restored = c.From != nil

@@ -10,8 +10,10 @@ type Saved struct {
 	Splits []Split `json:"splits,omitempty"`
 	// Unassigned has the restored times of the splits that the enumerator has yet to give back to a reader.
 	Unassigned []Unassigned `json:"unassigned,omitempty"`
-	// Finished is nil if a source subtask has nothing to store beyond its splits, and for an assigner.
+	// Finished is nil if a source subtask or an assigner has nothing to store beyond its splits.
 	Finished *Finished `json:"finished,omitempty"`
+	// InputSplits has the splits that an assigner keeps apart, if they have passed on a record and are not idle.
+	InputSplits []Split `json:"input_splits,omitempty"`
 	// Delay is how far the watermark of an assigner trails the times of its input, in milliseconds, or 0 if it is unknown.
 	Delay int64 `json:"delay,omitempty"`
 	// InputTime is the highest time in the input of an assigner, or nil.

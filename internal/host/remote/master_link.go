@@ -115,7 +115,7 @@ func (l *link) PostCommitted(id int64)       { l.send(command{Committed: id}) }
 
 func (l *link) PostEvent(e stage.SourceEvent) {
 	event := &sourceEvent{Seq: e.Seq, Splits: e.Splits, FirstWatermark: e.FirstWatermark, NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned}
-	event.Wait = e.Wait
+	event.Wait, event.SplitsQueued = e.Wait, e.SplitsQueued
 	var err error
 	if event.Custom, err = encodeEvent(l.head, e.Custom); err != nil {
 		l.task.attempt.cancel(err)

@@ -13,7 +13,7 @@ import (
 
 // revision numbers the form of the messages and records that the processes of an attempt exchange. Unlike
 // frame.Version and the fingerprint, it is not stored in a jar, so a release may raise it.
-const revision = 3
+const revision = 4
 
 // errMixedReleases is not fatal, because it ends when the installed binary has been replaced on all machines.
 var errMixedReleases = errors.New("the job's processes were built with different releases of Weir: install the same binary on all machines of the cluster")
@@ -146,6 +146,7 @@ type sourceEvent struct {
 	Wait                              frontier.Wait `json:",omitzero"`
 	FirstWatermark                    *int64        `json:",omitzero"`
 	NoMoreSplits, FirstSplitsAssigned bool
+	SplitsQueued                      bool `json:",omitzero"`
 	Custom                            *[]byte
 }
 

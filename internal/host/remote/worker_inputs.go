@@ -144,6 +144,8 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 			q.lastBarrier, q.carrier = b.ID, b.Carrier
 			e.Barrier, err = in.arrived(&b)
 		}
+	case stage.Splits:
+		e.Splits, err = parseSplits(payload)
 	case stage.Notices:
 		e.Notices, err = parseNotices(payload)
 	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.Unpaused:

@@ -128,7 +128,7 @@ func (s *subtask) obey(c *command) error {
 		e := c.Event
 		s.task.PostEvent(stage.SourceEvent{
 			Seq: e.Seq, Splits: e.Splits, FirstWatermark: e.FirstWatermark, Wait: e.Wait,
-			NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned, Custom: custom,
+			NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned, SplitsQueued: e.SplitsQueued, Custom: custom,
 		})
 	default:
 		s.peers.obey(c)

@@ -71,6 +71,8 @@ type Queue struct {
 	segments []*segment
 	// fenced is the newest fence, and finite the newest before the final watermark.
 	fenced, finite, released int64
+	// releasedSplits is the next result of ReleasedSplits.
+	releasedSplits []stage.SplitChange
 
 	goroutines sync.WaitGroup
 	mu         sync.Mutex
@@ -85,6 +87,8 @@ type segment struct {
 	// finished are the records that can be emitted. It is empty if the results are ordered.
 	finished []*call
 	fence    int64
+	// splits are the changes that follow the records.
+	splits []stage.SplitChange
 }
 
 // NewQueue returns an empty queue. Close must follow.
@@ -134,13 +138,29 @@ func (q *Queue) Fence(wm int64) {
 	if wm < math.MaxInt64 {
 		q.finite = wm
 	}
-	last := len(q.segments) - 1
-	if last > 0 && q.segments[last].size == 0 {
-		q.segments[last-1].fence = wm
-		return
+	q.endSegment()
+}
+
+// QueueSplits implements stage.Asynchronous.
+func (q *Queue) QueueSplits(changes []stage.SplitChange) {
+	s := q.endSegment()
+	s.splits = append(s.splits, changes...)
+}
+
+// endSegment puts the newest fence after the records so far, and returns the segment that ends there.
+func (q *Queue) endSegment() *segment {
+	if last := len(q.segments) - 1; last == 0 || q.segments[last].size > 0 {
+		q.segments = append(q.segments, &segment{})
 	}
-	q.segments[last].fence = wm
-	q.segments = append(q.segments, &segment{})
+	s := q.segments[len(q.segments)-2]
+	s.fence = q.fenced
+	return s
+}
+
+// ReleasedSplits implements stage.Asynchronous.
+func (q *Queue) ReleasedSplits() (changes []stage.SplitChange) {
+	changes, q.releasedSplits = q.releasedSplits, nil
+	return changes
 }
 
 // Released implements stage.Asynchronous.
@@ -388,6 +408,7 @@ func (q *Queue) release() bool {
 		return false
 	}
 	q.released, q.segments[0] = s.fence, nil
+	q.releasedSplits = append(q.releasedSplits, s.splits...)
 	q.segments = q.segments[1:]
 	return true
 }

@@ -43,7 +43,7 @@ func (a *Assigner) NewOperator() stage.Operator {
 	return o
 }
 
-// inputSplit is the id of the one split as which a subtask of an assigner tracks its input. Snapshots store it.
+// inputSplit is the id of the split that stands for the whole input of an assigner's subtask. Snapshots store it.
 const inputSplit = "input"
 
 // assignerOp applies a watermark strategy to the records of its input.
@@ -51,10 +51,13 @@ type assignerOp struct {
 	operator.Base
 	strategy watermark.Strategy[erased.Opaque]
 	stamper  stamper
-	splits   *splittime.Tracker
-	forward  func(wm int64) error
-	clock    pollClock
-	ahead    aheadCount
+	// splits makes the watermarks. whole tracks the input as one split, for what applies to the subtask: its idle status,
+	// and the watermarks from a restore and from the wall clock.
+	splits  inputSplits
+	whole   *splittime.Tracker
+	forward func(wm int64) error
+	clock   pollClock
+	ahead   aheadCount
 	// rows holds the current batch with its new times, and kept is the buffer of the stamper.
 	rows stage.Rows
 	kept []int
@@ -96,10 +99,7 @@ func (o *assignerOp) Open(c *stage.Context) error {
 	o.highest = watermark.None
 	o.waiting = c.ScheduledRun
 	o.clock = newPollClock(c.WatermarkInterval)
-	o.splits = newTracker(o.strategy)
-	o.EnterUserCode() // the constructor of the watermark generator
-	o.splits.Add(inputSplit)
-	o.LeaveUserCode()
+	o.openSplits()
 	if c.Restore != nil && o.strategy.Generates() {
 		o.restore(c.Restore)
 	}
@@ -154,9 +154,14 @@ func (o *assignerOp) stamp(in *stage.Rows) (vals erased.Slice, times []int64, er
 func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 	o.EnterUserCode() // the watermark generator
 	now := o.Context.Now()
-	step := o.splits.OnBatch(inputSplit, vals, times, now)
-	if step.Forward {
-		o.splits.Advance()
+	step := o.splits.onBatch(vals, times, now)
+	n = step.Taken
+	vals = o.rows.Layout.Records.Sub(vals, 0, n)
+	woke := o.whole.OnBatch(inputSplit, vals, times[:n], now).Forward
+	forward := step.Forward || woke
+	wm := watermark.None
+	if forward {
+		wm = o.advance()
 	}
 	o.LeaveUserCode()
 	if o.idle {
@@ -166,13 +171,23 @@ func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 		}
 	}
 	o.progress.noteBatch(o.Context)
-	o.progress.noteWatermark(o.Context, o.splits.Advanced())
-	o.causes.observe(o.Context, o.splits, now)
-	n = step.Taken
-	if err := o.Main.Pass(o.rows.Layout.Records.Sub(vals, 0, n), times[:n], nil); err != nil || !step.Forward {
+	o.progress.noteWatermark(o.Context, o.advanced())
+	o.causes.observe(o.Context, o.splits.Tracker, now)
+	if err := o.Main.Pass(vals, times[:n], nil); err != nil || !forward {
 		return n, err
 	}
-	return n, o.forward(o.splits.Watermark())
+	return n, o.forward(wm)
+}
+
+// advance asks the generators, and returns the watermark of the subtask.
+func (o *assignerOp) advance() int64 {
+	o.whole.Advance()
+	return max(o.splits.advance(), o.whole.Watermark())
+}
+
+// advanced reports whether records or the wall clock have raised a watermark in this run.
+func (o *assignerOp) advanced() bool {
+	return o.splits.Advanced() || o.splits.spareAdvanced || o.whole.Advanced()
 }
 
 // Watermark implements stage.TimeAssigner. An idle input makes the subtask idle, so that a source subtask without splits
@@ -184,17 +199,18 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	c := o.Context
 	o.followInput(input, inputIdle)
 	o.EnterUserCode() // the watermark generator
-	o.splits.Tick(o.quietClock(), reading)
+	quiet := o.quietClock()
+	o.splits.Tick(quiet, reading)
+	o.whole.Tick(quiet, reading)
 	passedOver := o.followClock()
-	o.splits.Advance()
+	wm = o.advance()
 	o.LeaveUserCode()
-	wm = o.splits.Watermark()
 	idleWithInput := inputIdle && o.strategy.WallClockLag() == 0
-	o.idle = o.splits.Idle() || idleWithInput || passedOver
-	o.progress.noteWatermark(c, o.splits.Advanced())
+	o.idle = o.whole.Idle() || idleWithInput || passedOver
+	o.progress.noteWatermark(c, o.advanced())
 	o.lag.update(c, wm, o.idle, inputIdle)
-	o.ahead.publish(c, o.splits)
-	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
+	o.ahead.publish(c, o.splits.Tracker)
+	publishSlowest(c.Metrics, stage.SlowestSplit{ID: o.splits.slowest(), Watermark: wm}, !o.idle)
 	o.warnIfStanding()
 	return wm, o.idle
 }
@@ -203,9 +219,9 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 // idle. A subtask whose last record came at 09:00, and which was ignored all afternoon, holds nothing the next morning.
 func (o *assignerOp) followInput(wm int64, idle bool) {
 	switch {
-	case idle, o.overtaken, !o.splits.Idle():
+	case idle, o.overtaken, !o.whole.Idle():
 	case o.inputIdle:
-		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: watermark.None})
+		o.whole.Restore(splittime.Split{ID: inputSplit, Watermark: watermark.None})
 	case o.inputWatermark != watermark.None: // The first watermark may be a restored one.
 		o.overtaken = wm > o.inputWatermark
 	}
@@ -225,7 +241,7 @@ func (o *assignerOp) quietClock() int64 {
 }
 
 func (o *assignerOp) EndInput() error {
-	o.ahead.publish(o.Context, o.splits)
+	o.ahead.publish(o.Context, o.splits.Tracker)
 	o.Context.Metrics.Slowest.Store(nil)
 	return nil
 }

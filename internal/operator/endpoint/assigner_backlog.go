@@ -45,7 +45,7 @@ func (o *assignerOp) withholdWait(now time.Duration) {
 		return
 	}
 	o.waiting = o.awaitsBacklog()
-	timeout := time.Duration(o.splits.QuietTimeout()) * time.Millisecond
+	timeout := time.Duration(o.whole.QuietTimeout()) * time.Millisecond
 	o.wait.add(now, o.Context.TimeOrigin().Flow.Batches(), timeout)
 }
 
@@ -56,9 +56,11 @@ func (o *assignerOp) withholdWait(now time.Duration) {
 // time of the wait, because the backlog does not include the records that were written meanwhile.
 func (o *assignerOp) followClock() (idle bool) {
 	if o.awaitsBacklog() {
-		return o.strategy.WallClockLag() > 0 && o.splits.IsQuiet(inputSplit)
+		return o.strategy.WallClockLag() > 0 && o.whole.IsQuiet(inputSplit)
 	}
-	o.splits.FollowWallClock(o.Context.Now() - o.wait.withheld.Milliseconds())
+	wall := o.Context.Now() - o.wait.withheld.Milliseconds()
+	o.splits.FollowWallClock(wall)
+	o.whole.FollowWallClock(wall)
 	return false
 }
 
@@ -73,8 +75,8 @@ func (o *assignerOp) resumeQuietTime(stored []splittime.Split) {
 	if since == 0 { // The snapshot is that of a continuous job.
 		return
 	}
-	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed, QuietSince: since})
-	o.splits.Confirm(func(string) (time.Time, bool) {
+	o.whole.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed, QuietSince: since})
+	o.whole.Confirm(func(string) (time.Time, bool) {
 		// After a record, the quiet time has begun within this run, and needs no confirmation.
 		return time.Now().Add(-o.wait.withheld), c.BacklogReceived() && o.awaitsFirst
 	})

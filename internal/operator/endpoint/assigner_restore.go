@@ -13,13 +13,19 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, nil
 	}
 	o.EnterUserCode() // the watermark generator
-	saved := saveSplitTimes(o.Context, o.splits)
+	wm := o.advance()
+	saved, apart := saveSplitTimes(o.Context, o.whole), saveSplitTimes(o.Context, o.splits.Tracker)
 	o.LeaveUserCode()
-	own := splittime.Split{ID: inputSplit, Watermark: watermark.None, Idle: o.idle}
+	own := splittime.Split{ID: inputSplit, Watermark: wm, Idle: o.idle}
 	for _, t := range saved.Splits {
-		own.Watermark, own.QuietSince = t.Watermark, t.QuietSince
+		own.QuietSince = t.QuietSince
 	}
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
+	saved.InputSplits = notAhead(o.splits.save(apart.Splits), o.latestRestorable())
+	// While files are queued, those that have ended are ahead of the subtask's watermark.
+	if finished := o.splits.Finished(); finished > wm && finished <= o.latestRestorable() {
+		saved.Finished = &splittime.Finished{Watermark: finished}
+	}
 	o.lag.save(&saved)
 	if o.highest > own.Watermark {
 		saved.Highest = new(o.highest)
@@ -64,12 +70,31 @@ func (o *assignerOp) restore(from *stage.Restore) {
 		}
 	}
 	o.resumed = splittime.Combine(stored)
-	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
+	o.whole.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
+	o.restoreSplits(from.Source.Subtasks)
 	o.resumeQuietTime(stored)
 	// The subtask that was furthest would hold back other inputs while it is idle. It is not known which that is now.
 	if highest > o.resumed {
 		o.highest = highest
 		o.Context.Notify(inputtime.Stored, highest)
+	}
+}
+
+// restoreSplits takes the splits of the stored subtasks, whose event time must be valid.
+func (o *assignerOp) restoreSplits(stored []snapshot.Subtask) {
+	c := o.Context
+	if !c.TracksSplits() {
+		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
+		return
+	}
+	for i, s := range stored {
+		if s.EventTime == nil { // The subtask has ended.
+			continue
+		}
+		o.splits.restore(notAhead(s.EventTime.InputSplits, o.latestRestorable()))
+		if f := s.EventTime.Finished; f != nil && i%c.Parallelism == c.Subtask && f.Watermark <= o.latestRestorable() {
+			o.splits.RestoreFinished(f.Watermark)
+		}
 	}
 }
 
@@ -88,7 +113,7 @@ func (o *assignerOp) warnIfStanding() {
 	if o.lost == "" || o.clock.polled < standsAfter {
 		return
 	}
-	if o.Context.FeedsEventTime && !o.idle && o.splits.Watermark() == watermark.None {
+	if o.Context.FeedsEventTime && !o.idle && max(o.splits.reached, o.whole.Watermark()) == watermark.None {
 		o.Context.Logger.Warn("event time stands still after the restore, because " + o.lost + ": windows, joins and event timers wait " +
 			"for the next record of this subtask; with Idle in the watermark strategy, a record of any subtask is enough")
 	}

@@ -49,6 +49,7 @@ type sourceOp struct {
 	check    readerCheck
 	// readUntil serves Dedupe.
 	readUntil readUntil
+	announce  *announcer
 	// timeCaughtUp is set by checkTimeCaughtUp.
 	timeCaughtUp bool
 }
@@ -77,6 +78,7 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	o.clock = newPollClock(c.WatermarkInterval)
 	o.splits = newTracker(o.strategy)
 	o.restored.highest = watermark.None
+	o.announce = newAnnouncer(o)
 	o.host = newConnectorContext(c)
 	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { //nolint:fatcontext // Open runs once.
 		v.DeclareQueue, v.AwaitBatch = o.declareQueue, o.hold.awaitBatch
@@ -133,6 +135,7 @@ func (o *sourceOp) addSplits(encoded [][]byte, first *int64) error {
 
 // addSplit makes a split take part in the source's watermark.
 func (o *sourceOp) addSplit(id string) {
+	o.announce.add(id, o.shared.wait == frontier.ForInput)
 	o.endWait()
 	o.shared.hasRead = true
 	o.causes.addSplit(o.Context)
@@ -142,6 +145,7 @@ func (o *sourceOp) addSplit(id string) {
 
 func (o *sourceOp) Event(e stage.SourceEvent) error {
 	o.shared.seq = max(o.shared.seq, e.Seq)
+	o.announce.event(e)
 	if e.Wait == frontier.ForAssignment {
 		o.awaitAssignment()
 	}
@@ -169,6 +173,9 @@ func (o *sourceOp) Event(e stage.SourceEvent) error {
 
 func (o *sourceOp) Poll() (connector.Status, bool, error) {
 	st, forward, err := o.poll()
+	if err == nil && !o.Pending() {
+		err = o.announce.afterPoll(st)
+	}
 	if st == connector.End && err == nil {
 		misuse.Warn(o.host.ctx, o.check.ended())
 	}
@@ -235,6 +242,9 @@ func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	n, forward := o.rest.Len(), false
 	o.active()
 	o.progress.noteBatch(o.Context)
+	if err := o.announce.beforeBatch(o.reader.SplitID()); err != nil {
+		return st, false, err
+	}
 	o.EnterUserCode() // the watermark generator
 	if o.strategy.Generates() {
 		now := o.Context.Now()
@@ -263,6 +273,7 @@ func (o *sourceOp) finishSplits() bool {
 	for _, id := range ids {
 		o.splits.Release(id)
 		o.check.finish(id)
+		o.announce.finish(id)
 		delete(o.restored.claimed, id)
 		delete(o.restored.resumed, id)
 		o.Context.Metrics.DropGauges(id)

@@ -103,6 +103,9 @@ func (o *sourceOp) BacklogRead() bool {
 		return false
 	}
 	o.load.finish(o.Context)
+	if o.Context.ScheduledRun && o.announce.awaitsBacklogEnd() {
+		return false
+	}
 	movesTime := o.strategy.HasEventTime() && (o.strategy.Generates() || o.shared.wait == frontier.ForInput)
 	return !o.Context.ScheduledRun || !movesTime || o.timeCaughtUp
 }

@@ -72,7 +72,7 @@ func TestWarningNamesMixedPartitions(t *testing.T) {
 		gate := jobtest.NewGate()
 		build := func(j *stream.Job) stream.Stream[int64] {
 			mixed := jobtest.Splits(j, "in", 0, pausing(100, gate, 101), pausing(10, gate, 50)[2:])
-			return stream.AssignEventTime(mixed, "time", inOrder)
+			return stream.AssignEventTime(stream.Reduce(stream.KeyBy(mixed, same), "keyed", func(_, n int64) int64 { return n }), "time", inOrder)
 		}
 		f.wantCause(build, gate.Open, "several partitions or files were mixed before").want(f, "raise the bound", false)
 	})

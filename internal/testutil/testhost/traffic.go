@@ -11,7 +11,7 @@ type Traffic struct {
 	// ToMaster and ToSubtasks count Control frames.
 	ToMaster, ToSubtasks Volume
 	// Elements is indexed by stage.Kind.
-	Elements [stage.ReadUntil + 1]Volume
+	Elements [stage.Splits + 1]Volume
 }
 
 // Volume is a number of frames and the bytes of their bodies.
@@ -19,7 +19,7 @@ type Volume struct{ Frames, Bytes int64 }
 
 type trafficCounters struct {
 	toMaster, toSubtasks volumeCounter
-	elements             [stage.ReadUntil + 1]volumeCounter
+	elements             [stage.Splits + 1]volumeCounter
 }
 
 type volumeCounter struct{ frames, bytes atomic.Int64 }
