@@ -25,7 +25,8 @@ func ChooseStart[S Split](ctx EnumeratorContext[S], position string, resumes boo
 
 func chooseStart(ctx context.Context, log *slog.Logger, position string, resumes bool) (at time.Time, ok bool) {
 	const ignored = "the source resumes from its snapshot and ignores its start position; to read from that position, " +
-		"start with --fresh, or give the source another id and start with --allow-non-restored-state"
+		"start with --fresh, or give the source another id and start with --allow-non-restored-state; " +
+		"if its records belong to closed windows, also set execution.state-recovery.discard-event-time to a new label"
 	job := jobcontext.From(ctx)
 	switch first := job.StartPosition.Get(); {
 	case !resumes, position == "":

@@ -32,9 +32,9 @@ func Trigger(t window.Trigger) Option {
 
 // KeepWindowsClosed makes a record late if its event-time windows had expired before a restore.
 //
-// By default, event time starts again if the job has a new source, or restarts after a drain or the
-// end of its input, so that old records can be backfilled. An expired window that gets such a record
-// fires again without its earlier records. The job then logs a warning, and counts the record in
+// By default, event time starts again if the job restarts after a drain or the end of its input, so
+// that the rest of the last windows counts. An expired window that gets such a record fires again
+// without its earlier records. The job then logs a warning, and counts the record in
 // recordsInReopenedWindows.
 func KeepWindowsClosed() Option {
 	return option{Name: "KeepWindowsClosed", Owners: "event-time windows"}

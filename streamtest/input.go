@@ -107,9 +107,13 @@ func (f *feed[T]) NewReader(connector.ReaderContext) (connector.Reader[T, feedSp
 	return &feedReader[T]{feed: f}, nil
 }
 
-// fixedWatermark returns a watermark strategy that forwards the value of *millis.
+// anyDistance is the largest argument of MaxAhead.
+const anyDistance = math.MaxInt64 / time.Millisecond * time.Millisecond
+
+// fixedWatermark returns a watermark strategy that forwards the value of *millis. The test sets
+// event time, so no record is ahead.
 func fixedWatermark[T any](millis *int64) watermark.Strategy[T] {
-	return watermark.Custom(func() watermark.Generator[T] { return testWatermark[T]{millis} }, nil)
+	return watermark.Custom(func() watermark.Generator[T] { return testWatermark[T]{millis} }, nil).MaxAhead(anyDistance)
 }
 
 type testWatermark[T any] struct{ millis *int64 }

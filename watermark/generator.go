@@ -8,7 +8,8 @@ import (
 )
 
 // Generator derives the watermarks of one split from its records. The engine calls it from one
-// goroutine. It does not see records without a timestamp or records beyond MaxAhead.
+// goroutine. It does not see records without a timestamp or records beyond [Strategy.MaxAhead]. The engine
+// passes the latter to further generators, whose watermarks wait for the clock.
 type Generator[T any] interface {
 	// OnBatch receives one or more records of the split, in order. It returns the number of records
 	// that it consumed, which must be at least 1; the engine offers the rest again. If forward is

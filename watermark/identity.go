@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// identity is splittime.Saved.Strategy. Snapshots store the text, so a change of it discards their watermarks.
+// identity is splittime.Saved.Strategy. Snapshots store the text, so a change of it discards their watermarks,
+// except in the options that splittime.Saved.HoldsFor ignores.
 func (c *config) identity() string {
 	if c.assign == nil {
 		return c.describe()

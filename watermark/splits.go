@@ -87,8 +87,7 @@ func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step
 	return Step(s.tracker().OnBatch(id, erased.SliceOf(vals), times, wall))
 }
 
-// Ahead returns the number of records so far that were more than an hour ahead of the wall clock, whether or not
-// they advanced the watermark.
+// Ahead returns the number of records so far that were ahead by more than MaxAhead.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Ahead() int64 { return s.tracker().Ahead() }

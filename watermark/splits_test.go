@@ -342,9 +342,9 @@ func TestM17AbsurdTimestamp(t *testing.T) {
 	const far = 9_000_000_000_000_000_000
 	times := []int64{1, 5, far, 6, 9}
 	s := tracker(t, watermark.Monotonous(click.EventTime))
-	s.OnBatch("0", clicks(times...), times, 10)
+	s.OnBatch("0", clicks(times...), times, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
 	s.Advance()
-	if s.Watermark() != far-1 || s.Ahead() != 1 {
+	if s.Watermark() != 8 || s.Ahead() != 1 {
 		t.Errorf("by default: watermark %d, ahead %d", s.Watermark(), s.Ahead())
 	}
 	s = tracker(t, watermark.Monotonous(click.EventTime).MaxAhead(time.Minute))
@@ -355,7 +355,7 @@ func TestM17AbsurdTimestamp(t *testing.T) {
 	}
 	s.OnBatch("0", clicks(60_011), []int64{60_011}, 10)
 	s.Advance()
-	if s.Watermark() != 8 || s.Ahead() != 1 {
+	if s.Watermark() != 8 || s.Ahead() != 2 {
 		t.Errorf("a minute and a millisecond ahead: watermark %d, ahead %d", s.Watermark(), s.Ahead())
 	}
 	s.OnBatch("0", clicks(60_010), []int64{60_010}, 10)

@@ -186,9 +186,13 @@ func (c *config) needsGenerator(option string) *config {
 	return c.failed(fmt.Errorf("watermark.%s: the strategy makes no watermarks; begin with watermark.Bounded, Monotonous or Custom", option))
 }
 
-// MaxAhead prevents records that are more than d ahead of the wall clock from advancing the
-// watermark, so that one absurd timestamp cannot make all other records late. The records
-// themselves are still emitted. By default there is no limit.
+// MaxAhead sets how far the event time of a record may be ahead of the time at which the record was written. That is
+// the source's timestamp, such as Kafka's, or the wall clock if that is earlier or the source has no timestamps. The
+// default is one second.
+//
+// A record that is further ahead is processed, but does not advance event time, so it makes no other record late. If no
+// correct record follows in its split, it advances event time when the clock gets there. Give a simulation or a forecast,
+// whose times are meant to be in the future, a d that covers them.
 func (s Strategy[T]) MaxAhead(d time.Duration) Strategy[T] {
 	return Strategy[T]{config: s.config.clone().withMaxAhead(d)}
 }

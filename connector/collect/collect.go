@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // Sink collects records in memory. Like an external system, it outlives the attempts of the jobs
@@ -99,7 +100,7 @@ func (s *Sink[T]) Wait(ctx context.Context, n int) error {
 		select {
 		case <-grown:
 		case <-ctx.Done():
-			return fmt.Errorf("%d of %d records are visible: %w", have, n, ctx.Err())
+			return fmt.Errorf("%d of %d records are visible: %w; %s", have, n, ctx.Err(), health.AheadHint)
 		}
 	}
 }

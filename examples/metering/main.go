@@ -62,8 +62,8 @@ var lateTag = stream.NewTag[usage]("late")
 type dedupe struct {
 	// seen holds the end of the hour of each id, in milliseconds.
 	seen state.Map[string, int64]
-	// forgotten is the end of the last hour whose ids are gone. Unlike the watermark, it survives a
-	// restart.
+	// forgotten is the end of the last hour whose ids are gone. Unlike the watermark, it also survives
+	// a drain.
 	forgotten state.Value[int64]
 	timers    state.Timers
 }
@@ -115,7 +115,7 @@ func hourlyTotals(events stream.Stream[usage]) (totals stream.Stream[total], lat
 func (o *options) build(job *stream.Job) {
 	job.Checkpoints(checkpoint.Options{Interval: time.Second})
 	source := kafka.Source(o.topic, codec.JSON[usage](), kafka.StartAt(kafka.Earliest()))
-	events := stream.From(job, "usage", source, watermark.Bounded(5*time.Minute, usage.time).Idle(time.Minute).MaxAhead(time.Minute))
+	events := stream.From(job, "usage", source, watermark.Bounded(5*time.Minute, usage.time).Idle(time.Minute))
 	totals, late := hourlyTotals(events)
 	stream.To(totals, "totals", postgres.Sink[total](o.table))
 	stream.Print(late, "late")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/devbroker"
@@ -125,7 +126,7 @@ func (b *Broker) Await(topic string, n int) []Record {
 	return b.Read(topic)
 }
 
-// explain returns a likely cause of missing records, or "".
+// explain returns a possible cause of missing records.
 func (b *Broker) explain(topic string) string {
 	t, err := b.client.Topic(b.t.Context(), topic)
 	if err != nil {
@@ -136,7 +137,7 @@ func (b *Broker) explain(topic string) string {
 			return "; a transaction is open, and an exactly-once sink commits only after a checkpoint"
 		}
 	}
-	return ""
+	return "; " + health.AheadHint
 }
 
 func list(records []Record) string {

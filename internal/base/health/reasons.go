@@ -76,6 +76,9 @@ type Description struct {
 	Advice string
 }
 
+// AheadHint is for a test helper that has waited for results in vain, and cannot see the reasons of the job.
+const AheadHint = "a record with a time in the future closes no window unless the watermark strategy's MaxAhead allows it"
+
 // skippedMessage is shared by the reasons of SkippedTotal, because users search their logs for it.
 const skippedMessage = "records were skipped"
 
@@ -139,10 +142,9 @@ var descriptions = [Reasons]Description{
 		Advice:  "Raise the bound or the Idle timeout of the second stream's watermark strategy.",
 	},
 	Ahead: {
-		Name: "ahead", Class: Doubtful, Counter: "recordsAhead", Text: "more than an hour ahead of the clock",
-		Message: "event times are more than an hour ahead of the clock",
-		Advice: "Check the time zone and the clock of the producer. With MaxAhead in the watermark strategy, " +
-			"such records do not make the others late.",
+		Name: "ahead", Class: Doubtful, Counter: "recordsAhead", Text: "ahead of the clock by more than MaxAhead",
+		Advice: "Such a record does not advance event time before the clock gets there. Check the time zone and the clock " +
+			"of the producer. If the times are meant to be in the future, pass a larger MaxAhead to the watermark strategy.",
 	},
 	// The operator logs one warning for each unit, with its conversion.
 	WrongTimeUnit: {

@@ -28,8 +28,8 @@ func (f *facts) partnerlessJoins() (all []rest.Finding) {
 	return all
 }
 
-// timesAhead reports the sources and assigners that have had event times far ahead of the clock. One such record
-// explains late records for hours, so the finding stays as long as the balance has the reason.
+// timesAhead reports the sources and assigners that have had event times ahead of the clock. One such record
+// can wait in a window for hours, so the finding stays as long as the balance has the reason.
 func (f *facts) timesAhead() (all []rest.Finding) {
 	reason := health.Ahead.Describe()
 	for _, o := range f.Operators {

@@ -113,7 +113,7 @@ type Node struct {
 	OutOfOrderness time.Duration
 	// StrategyID is splittime.Saved.Strategy for the node's watermark strategy, or "".
 	StrategyID string
-	// MaxAhead is that option of the strategy in milliseconds, or nil.
+	// MaxAhead is that option of the strategy in milliseconds, or nil for the default.
 	MaxAhead *int64
 	// AlignGroup and AlignDrift are the arguments of the strategy's Align. AlignGroup is empty without that option.
 	AlignGroup string

@@ -93,7 +93,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 			"snapshot", from.ID, "label", g.DiscardLabel)
 	}
 	if ahead := r.AheadOfMaxAhead(); len(ahead) > 0 {
-		log.Warn("discarding a stored watermark that exceeds MaxAhead by more than an hour; windows that it has fired can fire again", "snapshot", from.ID, "operators", ahead)
+		log.Warn("discarding a stored watermark that exceeds MaxAhead by more than a day; windows that it has fired can fire again", "snapshot", from.ID, "operators", ahead)
 	}
 	for _, note := range restoreNotes(r, g, from) {
 		switch note.Kind {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -139,6 +140,11 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		s.Cause = source + " waits for a discovery of new splits to finish; check that discovery succeeds and that its interval is short"
 	case h.Watermark > watermark:
 		s.Source, s.Cause = "", "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
+	case metrics[h.source.ID][h.subtask].CounterValue(health.Ahead.Describe().Counter) > 0:
+		s.Split = h.ID
+		s.Cause = fmt.Sprintf("subtask %d of %s has %s, and has had records that are ahead of the clock by more than MaxAhead, "+
+			"which wait until the clock gets there; check their timestamps, or raise MaxAhead in the watermark strategy; "+
+			"if its input is quiet, add Idle or FollowWallClock", h.subtask, source, describeWatermark(h.Watermark))
 	case h.AwaitsInput:
 		s.Cause = source + " has nothing to read, and waits for its next file or partition; add Idle or FollowWallClock to the watermark strategy to limit that"
 	case h.source.ReplacesEventTime() && h.ID == "":

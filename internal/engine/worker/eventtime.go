@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// aheadTolerance is how far a stored watermark may exceed MaxAhead. It covers the differences between the clocks of
-// machines. With MaxAhead(5*time.Minute), a snapshot from 12:00 keeps watermarks up to 13:05.
-const aheadTolerance = time.Hour
+// aheadTolerance is how far a stored watermark may exceed MaxAhead. Releases up to 0e1bc81a had no default for MaxAhead.
+// The tolerance keeps the windows of a producer closed that is always ahead by the offset of a time zone.
+const aheadTolerance = 24 * time.Hour
 
 // restoredTime is what a restore has decided about the stored event time.
 type restoredTime struct {
@@ -72,12 +72,9 @@ func latestPlausible(origins []*graph.Node, at int64) int64 {
 		if n.EventTime != graph.MakesWatermarks {
 			continue
 		}
-		if n.MaxAhead == nil {
-			return math.MaxInt64
-		}
-		ahead = max(ahead, *n.MaxAhead)
+		ahead = max(ahead, splittime.MaxAheadAt(at, n.MaxAhead))
 	}
-	if ahead < 0 {
+	if ahead < 0 || ahead == math.MaxInt64 {
 		return math.MaxInt64
 	}
 	return at + ahead + aheadTolerance.Milliseconds()
@@ -125,7 +122,7 @@ func (r *Restored) resumedWatermark(origins []*graph.Node) int64 {
 			return math.MinInt64
 		}
 		for _, s := range op.Subtasks {
-			if s.EventTime != nil && s.EventTime.Strategy == n.StrategyID {
+			if s.EventTime != nil && s.EventTime.HoldsFor(n.StrategyID) {
 				splits = append(splits, s.EventTime.Splits...)
 				for _, u := range s.EventTime.Unassigned {
 					splits = append(splits, u.Split)
@@ -145,7 +142,7 @@ func (r *Restored) watermarkFloor(c *stage.Context) *int64 {
 		return nil
 	}
 	resumed, ok := r.time.resumed[c.Operator]
-	if !ok || resumed == math.MinInt64 || resumed > c.Now() { // The sources discard a watermark that is ahead of the clock.
+	if !ok || resumed == math.MinInt64 || resumed > c.Now() { // The sources may discard a watermark that is ahead of the clock.
 		return nil
 	}
 	return new(min(resumed, *c.Restore.Watermark))

@@ -42,7 +42,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	if r.sourcesKnown && n.Asynchronous {
 		out.Watermark, out.Interrupted = heldWatermark(n, op, subtask, parallelism)
-	} else if r.sourcesKnown || n.KeepsWindowsClosed {
+	} else if !n.Asynchronous {
 		out.Watermark, out.Interrupted = r.watermark(op, subtask, parallelism), interrupted(op)
 	}
 	r.restoreExpiry(n, op, out)

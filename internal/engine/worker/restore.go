@@ -33,7 +33,7 @@ type Restored struct {
 	ops map[string]*snapshot.Operator
 	// sourcesKnown is false if the job has a source that is not in the snapshot.
 	// The records of that source may be older than the stored watermarks, so
-	// those watermarks are not restored.
+	// those are not passed on. Each operator keeps its own as a bound for lateness.
 	sourcesKnown bool
 	// sourceRemoved is true if the snapshot has a source that is not in the job.
 	sourceRemoved bool

@@ -4,9 +4,9 @@ import "time"
 
 // Saved is the event time of the splits of one subtask.
 type Saved struct {
-	// Strategy identifies the watermark strategy. The watermarks are valid only for an equal one.
+	// Strategy identifies the watermark strategy. See HoldsFor.
 	Strategy string `json:"strategy"`
-	// Splits omits the splits that neither have a watermark nor are idle.
+	// Splits omits the splits that are not idle, and have neither a watermark nor times that are ahead.
 	Splits []Split `json:"splits,omitempty"`
 	// Unassigned has the restored times of the splits that the enumerator has yet to give back to a reader.
 	Unassigned []Unassigned `json:"unassigned,omitempty"`
@@ -14,6 +14,8 @@ type Saved struct {
 	Finished *Finished `json:"finished,omitempty"`
 	// InputSplits has the splits that an assigner keeps apart, if they have passed on a record and are not idle.
 	InputSplits []Split `json:"input_splits,omitempty"`
+	// Ahead has the waiting times of the finished splits, or is nil.
+	Ahead *Ahead `json:"ahead,omitempty"`
 	// Delay is how far the watermark of an assigner trails the times of its input, in milliseconds, or 0 if it is unknown.
 	Delay int64 `json:"delay,omitempty"`
 	// InputTime is the highest time in the input of an assigner, or nil.
@@ -47,6 +49,8 @@ type Split struct {
 	// QuietSince is the wall clock in milliseconds since which the split has had no records. It is 0 unless
 	// SaveQuiet has set it.
 	QuietSince int64 `json:"quiet_since,omitempty"`
+	// Ahead is nil unless the last records of the split were ahead.
+	Ahead *Ahead `json:"ahead,omitempty"`
 }
 
 // Unassigned is the event time of a split that no reader has.
@@ -69,11 +73,28 @@ func Combine(splits []Split) int64 {
 	return min(lowest, highest)
 }
 
+// CombineAhead returns the waiting times of saved splits whose records are distributed anew, or nil. They apply only if no
+// active split has a watermark from correct records, because that split would hold event time.
+func CombineAhead(splits []Split) (all *Ahead) {
+	for _, s := range splits {
+		switch {
+		case s.Ahead == nil && !s.Idle && s.Watermark != None:
+			return nil
+		case s.Ahead == nil:
+		case all == nil:
+			all = s.Ahead.clone()
+		default:
+			all.join(s.Ahead)
+		}
+	}
+	return all
+}
+
 // Save returns the event time of the splits after all records so far. It does not change the output.
 func (s *Tracker) Save() Saved {
-	saved := Saved{Strategy: s.strategy.Identity}
+	saved := Saved{Strategy: s.strategy.Identity, Ahead: s.saveFinishedAhead()}
 	for _, sp := range s.splits.All() {
-		if t := s.save(sp); t.Watermark != None || t.Idle {
+		if t := s.save(sp); t.Watermark != None || t.Idle || t.Ahead != nil {
 			saved.Splits = append(saved.Splits, t)
 		}
 	}
@@ -86,6 +107,9 @@ func (s *Tracker) save(sp *split) Split {
 	if sp.generator != nil {
 		t.Watermark = max(t.Watermark, min(sp.generator.Current(), End-1))
 	}
+	if sp.ahead.waits {
+		t.Ahead = sp.ahead.times.clone()
+	}
 	return t
 }
 
@@ -97,6 +121,8 @@ func (s *Tracker) Restore(saved Split) {
 		return
 	}
 	s.combined.raise(sp.channel, min(saved.Watermark, End-1))
+	s.restoreAhead(sp, saved)
+	saved.Idle = saved.Idle && s.QuietTimeout() > 0 // The strategy may have lost its timeout.
 	sp.wasIdle, sp.quietSince = saved.Idle && !sp.hadRecords, saved.QuietSince
 	sp.slept = sp.slept || sp.wasIdle
 	if sp.quietSince != 0 { // The next confirmation applies the stored time.

@@ -2,6 +2,7 @@ package splittime
 
 import (
 	"math"
+	"time"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -21,19 +22,40 @@ type Strategy struct {
 	Records  *erased.Type
 	// Idle and WallLag are the arguments of Idle and FollowWallClock, or 0.
 	Idle, WallLag int64
-	// MaxAhead applies if LimitsAhead is true.
+	// MaxAhead applies if LimitsAhead is true. Otherwise the default does.
 	MaxAhead    int64
 	LimitsAhead bool
 }
 
-// limit is the latest timestamp that may move the watermark at the given wall
-// clock.
-func (s *Strategy) limit(wall int64) int64 {
-	if !s.LimitsAhead {
+const (
+	// defaultMaxAhead covers the differences between clocks that are set correctly. Records that are this far ahead can
+	// shorten the out-of-orderness bound by as much.
+	defaultMaxAhead = int64(time.Second / time.Millisecond)
+	// unsetClock is the time before which the clock of a test harness, which begins in 1970, counts as never set.
+	unsetClock = int64(365 * 24 * time.Hour / time.Millisecond)
+)
+
+// MaxAheadAt returns how far a record may be ahead at the given wall clock. Any real date is ahead of a clock that is not
+// set, so the default does not apply then.
+func MaxAheadAt(wall int64, option *int64) int64 {
+	switch {
+	case option != nil:
+		return *option
+	case wall < unsetClock:
 		return math.MaxInt64
 	}
-	return after(wall, s.MaxAhead)
+	return defaultMaxAhead
 }
+
+func (s *Strategy) maxAheadAt(wall int64) int64 {
+	if s.LimitsAhead {
+		return s.MaxAhead
+	}
+	return MaxAheadAt(wall, nil)
+}
+
+// Limit returns the latest timestamp that may move the watermark at the given wall clock.
+func (s *Strategy) Limit(wall int64) int64 { return after(wall, s.maxAheadAt(wall)) }
 
 // after is t + d, at most the largest time; d is not negative.
 func after(t, d int64) int64 {

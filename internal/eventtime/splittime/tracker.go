@@ -47,8 +47,7 @@ type Tracker struct {
 	limit int64
 
 	clocks idleClocks
-	// ahead and lastAhead are the results of Ahead and LastAhead.
-	ahead, lastAhead int64
+	ahead  aheadSplits
 	// caughtUp is the function of Confirm, or nil.
 	caughtUp func(split string) (time.Time, bool)
 	// idleChecked is when caughtUp was last called for the idle splits.
@@ -86,6 +85,7 @@ type split struct {
 	// unconfirmed is the part of quiet that was added without confirmations since the last
 	// FollowWallClock.
 	unconfirmed int64
+	ahead       splitAhead
 }
 
 // NewTracker returns the tracker of a source subtask that has no split yet.
@@ -146,6 +146,7 @@ func (s *Tracker) Release(id string) {
 		return
 	}
 	s.raise(sp)
+	s.finishAhead(sp)
 	s.finished = max(s.finished, s.combined.channels[sp.channel].watermark)
 	if s.Len() == 1 {
 		*s.placeholder = split{quiet: sp.quiet, sawRecords: sp.sawRecords, countedTo: sp.countedTo}
@@ -174,7 +175,7 @@ func (s *Tracker) get(id string) *split {
 }
 
 func (s *Tracker) add(id string) *split {
-	sp := &split{id: id, sawRecords: true}
+	sp := &split{id: id, sawRecords: true, ahead: splitAhead{highest: None}}
 	if n := len(s.free); n > 0 {
 		sp.channel, s.free = s.free[n-1], s.free[:n-1]
 	} else {
@@ -218,6 +219,12 @@ type Step struct {
 // OnBatch receives records of a split, with their event times, before they are emitted. wall is the
 // wall clock in milliseconds.
 func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int64) Step {
+	return s.OnStamped(id, vals, times, nil, wall)
+}
+
+// OnStamped is OnBatch for records whose event times have replaced timestamps of the source. source has those
+// timestamps, which tell when the records were written. It is nil if there are none.
+func (s *Tracker) OnStamped(id string, vals erased.Slice, times, source []int64, wall int64) Step {
 	if vals.Len == 0 {
 		return Step{}
 	}
@@ -239,18 +246,9 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 	if s.reportedIdle && !s.combined.idle {
 		s.reportedIdle, step.Active = false, true
 	}
-	times = times[:vals.Len]
-	highest := s.offer(sp, vals, times, wall, &step)
+	s.offer(sp, vals, &stamps{times[:vals.Len], source, wall, s.strategy.maxAheadAt(wall)}, &step)
 	if s.limit < End && !s.isPaused(sp) && sp.generator != nil && sp.generator.Current() > s.limit {
 		step.Forward = true // otherwise the split could run far ahead before the next interval
-	}
-	if far := after(wall, time.Hour.Milliseconds()); highest > far {
-		for _, t := range times[:step.Taken] {
-			if t > far {
-				s.ahead++
-				s.lastAhead = t
-			}
-		}
 	}
 	return step
 }
@@ -268,16 +266,9 @@ type Batch struct {
 // LastBatch describes the records of the last OnBatch.
 func (s *Tracker) LastBatch() Batch { return s.lastBatch }
 
-// Ahead returns the number of records so far that were more than an hour ahead of the wall clock,
-// whether or not they advanced the watermark.
-func (s *Tracker) Ahead() int64 { return s.ahead }
-
-// LastAhead returns the event time of the last record that Ahead has counted.
-func (s *Tracker) LastAhead() int64 { return s.lastAhead }
-
-// offer passes the records that may advance the watermark to the generator. It returns the highest
-// timestamp of the whole batch.
-func (s *Tracker) offer(sp *split, vals erased.Slice, times []int64, wall int64, step *Step) int64 {
+// offer passes the records that may advance the watermark to the generator.
+func (s *Tracker) offer(sp *split, vals erased.Slice, b *stamps, step *Step) {
+	times := b.times
 	lowest, highest := End, None
 	rest := times
 	for ; len(rest) >= 4; rest = rest[4:] { // The inner comparisons do not wait for each other.
@@ -291,32 +282,33 @@ func (s *Tracker) offer(sp *split, vals erased.Slice, times []int64, wall int64,
 	if s.lastBatch.Disordered && s.strategy.WallLag > 0 { // The wall clock may have raised that watermark.
 		s.lastBatch.Disordered = lowest <= sp.generator.Current()
 	}
-	limit := s.strategy.limit(wall)
 	var cut bool
 	switch g, isBounded := sp.generator.(*bounded); {
 	case sp.generator == nil:
 		step.Taken = vals.Len
-	case lowest == None || highest > limit:
-		step.Taken, cut = offerUpTo(sp.generator, vals, s.strategy.Records, times, limit)
+	case lowest == None || b.mayBeAhead(highest):
+		step.Taken, cut = offerCounting(sp.generator, vals, s.strategy.Records, b)
+		s.sortOut(sp, vals, b, step.Taken)
 	case isBounded: // The generator would only look for the highest time again.
 		step.Taken, g.highest = vals.Len, max(g.highest, highest)
+		s.noteCorrect(sp, highest)
 	default:
 		step.Taken, cut = callGenerator(sp.generator, vals, times)
+		s.noteCorrect(sp, highest)
 	}
 	step.Forward = step.Forward || cut
-	return highest
 }
 
-// offerUpTo passes to g each run of records whose timestamps are set and at most limit.
-func offerUpTo(g Generator, vals erased.Slice, records *erased.Type, times []int64, limit int64) (taken int, forward bool) {
-	shown := func(t int64) bool { return t != None && t <= limit }
+// offerCounting passes to g each run of records that may advance the watermark.
+func offerCounting(g Generator, vals erased.Slice, records *erased.Type, b *stamps) (taken int, forward bool) {
+	times := b.times
 	for i := 0; i < len(times); {
-		if !shown(times[i]) {
+		if !b.counts(i) {
 			i++
 			continue
 		}
 		j := i + 1
-		for j < len(times) && shown(times[j]) {
+		for j < len(times) && b.counts(j) {
 			j++
 		}
 		n, forward := callGenerator(g, records.Sub(vals, i, j), times[i:j])

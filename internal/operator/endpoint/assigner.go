@@ -17,11 +17,14 @@ type Assigner struct {
 	Records *erased.Type
 	// Strategy is a strategy for the records; see watermark.Strategy.
 	Strategy watermark.Strategy[erased.Opaque]
+	// getsSourceTimes is the result of that function for the node.
+	getsSourceTimes bool
 }
 
 // Describe makes n, which has its inputs, the node of the assigner. It returns what is wrong with the strategy.
 func (a *Assigner) Describe(n *graph.Node) error {
 	n.Stateful, n.Body = true, a
+	a.getsSourceTimes = getsSourceTimes(n)
 	unbounded := slices.ContainsFunc(n.Sources(), func(s *graph.Node) bool { return !s.Body.(stage.SourceFactory).Bounded() })
 	describeStrategy(n, a.Strategy, !unbounded)
 	// A subtask that reads one producer receives the records in that producer's order.
@@ -38,6 +41,9 @@ func (a *Assigner) Describe(n *graph.Node) error {
 func (a *Assigner) NewOperator() stage.Operator {
 	o := &assignerOp{Base: operator.Base{Main: stage.NewEmitter(a.Records)}, strategy: a.Strategy}
 	o.stamper = stamper{op: &o.Base, strategy: a.Strategy}
+	if a.getsSourceTimes {
+		o.stamper.source = &o.sourceTimes
+	}
 	o.rows.Layout = &stage.Layout{Records: a.Records}
 	o.In[0].Receive = o.receive
 	return o
@@ -61,6 +67,8 @@ type assignerOp struct {
 	// rows holds the current batch with its new times, and kept is the buffer of the stamper.
 	rows stage.Rows
 	kept []int
+	// sourceTimes belongs to rows.
+	sourceTimes sourceTimes
 	// idle is the status that the stage has last been given.
 	idle bool
 	// inputWatermark and inputIdle are the last arguments of Watermark.
@@ -154,7 +162,7 @@ func (o *assignerOp) stamp(in *stage.Rows) (vals erased.Slice, times []int64, er
 func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 	o.EnterUserCode() // the watermark generator
 	now := o.Context.Now()
-	step := o.splits.onBatch(vals, times, now)
+	step := o.splits.onBatch(vals, times, o.sourceTimes.last(vals.Len), now)
 	n = step.Taken
 	vals = o.rows.Layout.Records.Sub(vals, 0, n)
 	woke := o.whole.OnBatch(inputSplit, vals, times[:n], now).Forward
@@ -203,10 +211,15 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	o.splits.Tick(quiet, reading)
 	o.whole.Tick(quiet, reading)
 	passedOver := o.followClock()
+	reached := o.splits.reached
+	releaseAhead(c, o.splits.Tracker, &o.clock, c.ScheduledRun && c.BacklogReceived())
 	wm = o.advance()
 	o.LeaveUserCode()
 	idleWithInput := inputIdle && o.strategy.WallClockLag() == 0
 	o.idle = o.whole.Idle() || idleWithInput || passedOver
+	if o.splits.HasAhead() && o.splits.reached > reached { // Later operators ignore the watermark of an idle subtask.
+		o.idle = false
+	}
 	o.progress.noteWatermark(c, o.advanced())
 	o.lag.update(c, wm, o.idle, inputIdle)
 	o.ahead.publish(c, o.splits.Tracker)

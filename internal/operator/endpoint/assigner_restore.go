@@ -20,6 +20,10 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	for _, t := range saved.Splits {
 		own.QuietSince = t.QuietSince
 	}
+	if !o.Context.TracksSplits() && len(apart.Splits) > 0 {
+		own.Ahead = apart.Splits[0].Ahead
+	}
+	saved.Ahead = apart.Ahead
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
 	saved.InputSplits = notAhead(o.splits.save(apart.Splits), o.latestRestorable())
 	// While files are queued, those that have ended are ahead of the subtask's watermark.
@@ -39,7 +43,7 @@ func (o *assignerOp) latestRestorable() int64 {
 	if o.Context.Stepped {
 		return watermark.End
 	}
-	return o.Context.Now()
+	return latestWatermark(o.Context, o.splits.Tracker)
 }
 
 // restore gives the subtask the watermark that the consumers derive from all stored subtasks. Its own may no
@@ -71,7 +75,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 	}
 	o.resumed = splittime.Combine(stored)
 	o.whole.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
-	o.restoreSplits(from.Source.Subtasks)
+	o.restoreSplits(from.Source.Subtasks, splittime.CombineAhead(stored))
 	o.resumeQuietTime(stored)
 	// The subtask that was furthest would hold back other inputs while it is idle. It is not known which that is now.
 	if highest > o.resumed {
@@ -80,11 +84,12 @@ func (o *assignerOp) restore(from *stage.Restore) {
 	}
 }
 
-// restoreSplits takes the splits of the stored subtasks, whose event time must be valid.
-func (o *assignerOp) restoreSplits(stored []snapshot.Subtask) {
+// restoreSplits takes the splits of the stored subtasks, whose event time must be valid. ahead applies if the whole
+// input is one split.
+func (o *assignerOp) restoreSplits(stored []snapshot.Subtask, ahead *splittime.Ahead) {
 	c := o.Context
 	if !c.TracksSplits() {
-		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
+		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed, Ahead: ahead})
 		return
 	}
 	for i, s := range stored {
@@ -92,6 +97,9 @@ func (o *assignerOp) restoreSplits(stored []snapshot.Subtask) {
 			continue
 		}
 		o.splits.restore(notAhead(s.EventTime.InputSplits, o.latestRestorable()))
+		if i%c.Parallelism == c.Subtask {
+			o.splits.RestoreFinishedAhead(s.EventTime.Ahead)
+		}
 		if f := s.EventTime.Finished; f != nil && i%c.Parallelism == c.Subtask && f.Watermark <= o.latestRestorable() {
 			o.splits.RestoreFinished(f.Watermark)
 		}
@@ -113,7 +121,8 @@ func (o *assignerOp) warnIfStanding() {
 	if o.lost == "" || o.clock.polled < standsAfter {
 		return
 	}
-	if o.Context.FeedsEventTime && !o.idle && max(o.splits.reached, o.whole.Watermark()) == watermark.None {
+	mustMove := o.Context.FeedsEventTime && !o.idle && !o.splits.HasAhead()
+	if mustMove && max(o.splits.reached, o.whole.Watermark()) == watermark.None {
 		o.Context.Logger.Warn("event time stands still after the restore, because " + o.lost + ": windows, joins and event timers wait " +
 			"for the next record of this subtask; with Idle in the watermark strategy, a record of any subtask is enough")
 	}

@@ -75,14 +75,14 @@ func (s *inputSplits) state(id string) *inputSplitState {
 	return split
 }
 
-// onBatch is splittime.Tracker.OnBatch for the split that is being read.
-func (s *inputSplits) onBatch(vals erased.Slice, times []int64, now int64) splittime.Step {
+// onBatch is splittime.Tracker.OnStamped for the split that is being read.
+func (s *inputSplits) onBatch(vals erased.Slice, times, source []int64, now int64) splittime.Step {
 	if s.reading == "" {
 		return splittime.Step{Taken: vals.Len}
 	}
 	split := s.state(s.reading)
 	split.hasPassed, split.hasRecords = true, true
-	return s.OnBatch(s.reading, vals, times, now)
+	return s.OnStamped(s.reading, vals, times, source, now)
 }
 
 // advance asks the generators, and returns the event time of the splits.
@@ -112,10 +112,10 @@ func (s *inputSplits) slowest() string {
 }
 
 // save returns splittime.Saved.InputSplits, given the times of all splits that count. An idle split is left out, so
-// after a restore it counts as little as one that has never had a record.
+// after a restore it counts as little as one that has never had a record, unless it has times that wait for the clock.
 func (s *inputSplits) save(times []splittime.Split) []splittime.Split {
 	times = slices.DeleteFunc(times, func(t splittime.Split) bool {
-		return t.ID == inputSplit || t.Idle || !s.known[t.ID].hasPassed
+		return t.ID == inputSplit || t.Idle && t.Ahead == nil || !s.known[t.ID].hasPassed
 	})
 	// While the sources start, the splits of which they have yet to learn hold event time without a watermark.
 	if starting := !s.announced || len(s.WithoutWatermark()) > 0; starting {
@@ -142,6 +142,7 @@ func (o *assignerOp) openSplits() {
 	}
 	whole := o.splits.Strategy()
 	whole.Generate = func() splittime.Generator { return noWatermarks{} }
+	whole.MaxAhead, whole.LimitsAhead = watermark.End, true // The splits take care of records that are ahead.
 	o.whole = splittime.NewTracker(whole)
 	o.whole.Add(inputSplit)
 	if o.Context.TracksSplits() {

@@ -35,7 +35,9 @@ type sourceOp struct {
 	// rest holds the records of the last batch that follow a punctuated watermark.
 	rest   stage.Rows
 	origin polledOrigin
-	status connector.Status
+	// sourceTimes ends with the records of rest.
+	sourceTimes sourceTimes
+	status      connector.Status
 
 	hold     holdTracker
 	clock    pollClock
@@ -248,7 +250,7 @@ func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	o.EnterUserCode() // the watermark generator
 	if o.strategy.Generates() {
 		now := o.Context.Now()
-		step := o.splits.OnBatch(o.reader.SplitID(), o.rest.Vals, o.rest.Times, now)
+		step := o.splits.OnStamped(o.reader.SplitID(), o.rest.Vals, o.rest.Times, o.sourceTimes.last(n), now)
 		o.causes.observe(o.Context, o.splits, now)
 		n, forward = step.Taken, step.Forward
 	}
@@ -290,6 +292,9 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	o.splits.Tick(o.clock.polled.Milliseconds(), reading && !backPressured)
 	if o.shared.wallLag > 0 {
 		o.splits.FollowWallClock(o.Context.Now())
+	}
+	if !o.Pending() {
+		releaseAhead(o.Context, o.splits, &o.clock, o.Context.ScheduledRun && !o.load.behind)
 	}
 	o.splits.Advance()
 	o.LeaveUserCode()

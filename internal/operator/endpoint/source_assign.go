@@ -26,7 +26,7 @@ func (o *sourceOp) assignTimes() (err error) {
 	o.rest.Vals = *o.reader.vals
 	o.rest.Times = *o.reader.times
 	o.rest.Origin = &o.origin
-	stamper := stamper{op: &o.Base, strategy: o.factory.strategy}
+	stamper := stamper{op: &o.Base, strategy: o.factory.strategy, source: &o.sourceTimes}
 	o.origin.kept, err = stamper.stamp(&o.rest, o.origin.kept)
 	return err
 }

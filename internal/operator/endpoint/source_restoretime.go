@@ -45,14 +45,18 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
 	r.resumed = map[string]int64{}
 	finished := make([]*splittime.Finished, len(from.Source.Subtasks))
+	latest := latestWatermark(o.Context, o.splits)
 	var unassigned []splittime.Unassigned
 	for i, s := range from.Source.Subtasks {
 		if why := whyDiscarded(from, &s, strategy); why != "" {
 			r.lost = why
 			continue
 		}
-		for _, t := range notAhead(s.EventTime.Splits, o.Context.Now()) {
+		for _, t := range notAhead(s.EventTime.Splits, latest) {
 			r.unclaimed[t.ID] = t
+		}
+		if i%o.Context.Parallelism == o.Context.Subtask {
+			o.splits.RestoreFinishedAhead(s.EventTime.Ahead)
 		}
 		unassigned = append(unassigned, s.EventTime.Unassigned...)
 		finished[i] = s.EventTime.Finished
@@ -85,7 +89,7 @@ func (o *sourceOp) loadPositions(from *stage.Restore, unassigned []splittime.Una
 	}
 	for _, u := range unassigned {
 		// If another subtask had the split after all, only that subtask knew whether the time still held.
-		if _, assigned := byID[u.ID]; !assigned && u.Watermark <= o.Context.Now() {
+		if _, assigned := byID[u.ID]; !assigned && u.Watermark <= latestWatermark(o.Context, o.splits) {
 			byID[u.ID] = u.Position
 			r.unclaimed[u.ID] = u.Split
 		}
@@ -177,10 +181,10 @@ func (o *sourceOp) saveTimes() *splittime.Saved {
 	saved.Splits = slices.CompactFunc(saved.Splits, func(a, b splittime.Split) bool { return a.ID == b.ID })
 	if wait := o.queue.redelivery; wait != nil {
 		for i, t := range saved.Splits {
-			saved.Splits[i] = splittime.Split{ID: t.ID, Watermark: min(t.Watermark, wait.limit)}
+			saved.Splits[i] = splittime.Split{ID: t.ID, Watermark: min(t.Watermark, wait.limit), Ahead: t.Ahead}
 		}
 	}
-	saved.Splits = notAhead(saved.Splits, o.Context.Now())
+	saved.Splits = notAhead(saved.Splits, latestWatermark(o.Context, o.splits))
 	for _, u := range o.restored.returned {
 		if _, unclaimed := o.restored.unclaimed[u.ID]; unclaimed {
 			saved.Unassigned = append(saved.Unassigned, u)
@@ -204,7 +208,10 @@ func (o *sourceOp) warnIfStanding() {
 	if !c.FeedsEventTime || o.splits.Len() == 0 || o.splits.Watermark() != watermark.None || o.shared.emitted != watermark.None {
 		return
 	}
-	cause := cmp.Or(r.lost, "a split is new, has never had a record, or had a watermark ahead of the clock")
+	if o.splits.HasAhead() { // Event time waits for the clock, as it did before the restore.
+		return
+	}
+	cause := cmp.Or(r.lost, "a split is new, has never had a record, or is ahead of the clock by more than MaxAhead")
 	ids := o.splits.WithoutWatermark()
 	c.Logger.Warn("event time stands still after the restore, because "+cause+": windows, joins and event timers wait "+
 		"for the next record of each split without a watermark; with Idle in the watermark strategy, one record is enough",

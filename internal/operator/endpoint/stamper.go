@@ -16,11 +16,16 @@ type stamper struct {
 	op *operator.Base
 	// strategy is that of the job, also in batch mode.
 	strategy watermark.Strategy[erased.Opaque]
+	// source receives the former times of each batch. It is nil if they are not the timestamps of the source.
+	source *sourceTimes
 }
 
 // stamp replaces the times of b. If the operator diverts, stamp removes the diverted records from b, and appends the
 // former index of each other record to kept.
 func (s *stamper) stamp(b *stage.Rows, kept []int) ([]int, error) {
+	if s.source != nil && s.strategy.AssignsTimestamps() && s.strategy.Generates() {
+		s.source.keep(b.Times)
+	}
 	if s.op.Context.Diverts() {
 		return s.stampOrDivert(b, kept)
 	}
@@ -75,6 +80,9 @@ func (s *stamper) stampOrDivert(b *stage.Rows, kept []int) ([]int, error) {
 	for to, from := range kept {
 		b.Layout.Records.Set(b.Val(to), b.Val(from))
 		b.Times[to] = b.Times[from]
+	}
+	if s.source != nil {
+		s.source.compact(kept)
 	}
 	b.Vals.Len, b.Times = len(kept), b.Times[:len(kept)]
 	current.Batch = nil

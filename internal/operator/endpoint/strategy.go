@@ -58,7 +58,7 @@ func whyDiscarded(from *stage.Restore, s *snapshot.Subtask, strategy string) str
 		return "the snapshot has no watermarks, as after a drain or an upgrade, or the configuration has discarded them"
 	case from.SourcesDiffer:
 		return "the sources of the job have changed"
-	case s.EventTime.Strategy != strategy:
+	case !s.EventTime.HoldsFor(strategy):
 		return "the watermark strategy has changed"
 	}
 	return ""
@@ -76,7 +76,13 @@ func warnIfBehind(c *stage.Context, times []int64, restored int64) {
 	}
 }
 
-// notAhead returns the watermarks that are not ahead of the clock, so that a restart cures an absurd timestamp.
-func notAhead(times []splittime.Split, now int64) []splittime.Split {
-	return slices.DeleteFunc(slices.Clone(times), func(t splittime.Split) bool { return t.Watermark > now })
+// notAhead returns the watermarks that are at most limit, so that a restart cures one that a generator has set too far.
+func notAhead(times []splittime.Split, limit int64) []splittime.Split {
+	return slices.DeleteFunc(slices.Clone(times), func(t splittime.Split) bool { return t.Watermark > limit })
+}
+
+// latestWatermark returns the highest watermark that correct records can have caused by now.
+func latestWatermark(c *stage.Context, splits *splittime.Tracker) int64 {
+	strategy := splits.Strategy()
+	return strategy.Limit(c.Now())
 }

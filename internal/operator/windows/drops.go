@@ -56,7 +56,7 @@ func reportReopening(o *operator.Keyed, x *general.Expiry, rows *stage.Rows) {
 	}
 	o.Context.Tally(health.Reopening).Add(int64(n), func() (string, string) {
 		return operator.DescribeRecord(o.Keys().Value(rows.Key(first)), rows.Times[first]),
-			"the windows up to " + humanize.EventTime(x.Removed) + " had closed before a restore, and a new source or " +
+			"the windows up to " + humanize.EventTime(x.Removed) + " had closed before a restore, and " +
 				"a restart after a drain opens them again; pass stream.KeepWindowsClosed to make such records late"
 	})
 }

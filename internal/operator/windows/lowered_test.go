@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// The tests of this file restore with a new source, which lowers the watermark.
+// The tests of this file restore with a new source and discard event time, which lowers the watermark.
 
 type script = []jobtest.Item[rec]
 
@@ -29,7 +29,7 @@ func recordAt(id, at int64) jobtest.Item[rec] { return jobtest.R(rec{Key: "k", I
 
 func scriptedJob(op operator, w window.Assigner, lateness time.Duration, out *collect.Sink[string], source string, items ...jobtest.Item[rec]) func(*stream.Job) {
 	return func(j *stream.Job) {
-		stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
+		stream.To(op(jobtest.Backfill(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestGoldenSnapshotWithMarks(t *testing.T) {
 	job := func(source string, items ...jobtest.Item[rec]) func(*stream.Job) {
 		out = collect.New[string]()
 		return func(j *stream.Job) {
-			in := jobtest.Script(j, source, items...)
+			in := jobtest.Backfill(j, source, items...)
 			w := window.Sliding(20*ms, 10*ms)
 			kept := stream.AllowedLateness(time.Second)
 			stream.To(stream.Union(windowtest.AggregateFixed(in, "slices", w, kept), windowtest.Apply(in, "rows", w, kept)), "out", out)

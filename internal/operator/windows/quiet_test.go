@@ -175,7 +175,7 @@ func TestEmptyWindowsEqualTheirModel(t *testing.T) {
 	}
 }
 
-// The new source lowers the watermark. No window that has fired may fire again without a record.
+// The backfill lowers the watermark. No window that has fired may fire again without a record.
 func TestANewSourceRepeatsNoEmptyWindow(t *testing.T) {
 	for _, plain := range []operator{windowtest.AggregateFixed, windowtest.Apply} {
 		op := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {

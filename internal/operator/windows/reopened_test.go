@@ -6,11 +6,11 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
-	"math"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -29,10 +29,22 @@ var closingWindows = []struct {
 	{window.Session(10 * ms), []stream.Option{stream.Trigger(window.EarlyProcessingTime(time.Hour))}},
 }
 
-func TestClosedWindowFiresAgainOnlyWithAWarning(t *testing.T) {
+// drainAtGate is saveAtGate with a drain.
+func drainAtGate(t *testing.T, gate *jobtest.Gate, build func(*stream.Job)) string {
+	o := embedded.Options{MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
+	job, done := jobtest.Job(t, o, build), make(chan error, 1)
+	go func() { done <- job.Run(t.Context()) }()
+	<-gate.Reached()
+	path, err := job.DrainWithSavepoint(t.Context(), t.TempDir())
+	check(t, err)
+	check(t, <-done)
+	return path
+}
+
+func TestClosedWindowFiresAgainOnlyAfterADrainAndWithAWarning(t *testing.T) {
 	for i, c := range closingWindows {
-		for _, watermark := range []int64{15, math.MaxInt64} {
-			t.Run(fmt.Sprint(i, "/", watermark), func(t *testing.T) {
+		for _, drained := range []bool{false, true} {
+			t.Run(fmt.Sprint(i, "/drained=", drained), func(t *testing.T) {
 				eachOperator(t, func(t *testing.T, op operator) {
 					var out *collect.Sink[string]
 					job := func(source string, opts []stream.Option, items ...jobtest.Item[rec]) func(*stream.Job) {
@@ -42,7 +54,12 @@ func TestClosedWindowFiresAgainOnlyWithAWarning(t *testing.T) {
 						}
 					}
 					o, gate := embedded.Options{AllowNonRestoredState: true}, jobtest.NewGate()
-					o.RestorePath = saveAtGate(t, gate, job("old", nil, recordAt(1, 0), jobtest.WM[rec](watermark), jobtest.Hold[rec](gate)))
+					old := job("old", nil, recordAt(1, 0), jobtest.WM[rec](15), jobtest.Hold[rec](gate))
+					if drained {
+						o.RestorePath = drainAtGate(t, gate, old)
+					} else {
+						o.RestorePath = saveAtGate(t, gate, old)
+					}
 					gate = jobtest.NewGate() // The bound must outlast a snapshot that has no watermark.
 					o.RestorePath = continueToGate(t, o, gate, job("new", nil, jobtest.Hold[rec](gate)))
 
@@ -57,7 +74,11 @@ func TestClosedWindowFiresAgainOnlyWithAWarning(t *testing.T) {
 						}
 					}
 					keep := []stream.Option{stream.KeepWindowsClosed(), stream.AllowedLateness(time.Second)}
-					expect(nil, 0, "k[0,10)[2]", 0, true)
+					if drained {
+						expect(nil, 0, "k[0,10)[2]", 0, true)
+					} else {
+						expect(nil, 0, "", 1, false)
+					}
 					expect(nil, 20, "k[20,30)[2]", 0, false)
 					expect(keep, 0, "", 1, false)
 					expect(keep, 20, "k[20,30)[2]", 0, false)

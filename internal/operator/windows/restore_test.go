@@ -210,7 +210,7 @@ func expectEntries(t *testing.T, path string) {
 	}
 }
 
-// A new source lifts the stored watermark, so its records are on time for windows that have fired,
+// A backfill lifts the stored watermark, so its records are on time for windows that have fired,
 // also if the new job allows no lateness.
 func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
 	record := func(key string, id int64) jobtest.Item[rec] { return jobtest.R(rec{Key: key, ID: id}, 1) }
@@ -218,7 +218,7 @@ func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
 		eachOperator(t, func(t *testing.T, op operator) {
 			job := func(source string, lateness time.Duration, out *collect.Sink[string], items ...jobtest.Item[rec]) func(*stream.Job) {
 				return func(j *stream.Job) {
-					stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
+					stream.To(op(jobtest.Backfill(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
 				}
 			}
 			out, gate := collect.New[string](), jobtest.NewGate()
@@ -258,7 +258,7 @@ func TestARecordReopensAFiredWindowBehindARestoredWatermark(t *testing.T) {
 			job := func(source string, lateness time.Duration, items ...jobtest.Item[rec]) func(*stream.Job) {
 				out = collect.New[string]()
 				return func(j *stream.Job) {
-					stream.To(op(jobtest.Script(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
+					stream.To(op(jobtest.Backfill(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
 				}
 			}
 			o, gate := embedded.Options{Parallelism: 1, AllowNonRestoredState: true}, jobtest.NewGate()

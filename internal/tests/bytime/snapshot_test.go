@@ -141,7 +141,7 @@ func (s *subtask) restore(all ...*taken) {
 }
 
 // restart replaces the operator with one that has restored its final snapshot.
-// If lowered is true, it starts without a watermark, as it does when the job has a new source.
+// If lowered is true, it starts without a watermark, as it does when the restore discards event time.
 func (s *subtask) restart(lowered bool) {
 	c := s.take(snapshot.Final).write()
 	if lowered {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner"
@@ -95,15 +96,13 @@ func TestOnlyARewindClosesAWindowThatIsAlreadyReopened(t *testing.T) {
 	early := f.save(h)
 	f.must(h.Stop(f.ctx))
 
-	var log logText
 	f.put("b", 0, 5)
-	f.runUntil(f.start(2, both(), log.option()), 4, 3)
-	log.want(t, "stream.KeepWindowsClosed", true)
+	f.runUntil(f.start(2, both(), runner.WithOption(snapshot.DiscardEventTimeKey, "backfill")), 4, 3)
 
 	f.put("a", 0, 200)
 	f.put("b", 0, 200)
-	f.runUntil(f.start(2, both(stream.KeepWindowsClosed())), 6, 3, 5, 100)
-	f.start(16, both(stream.KeepWindowsClosed()), runner.WithRestore(early), runner.WithRewind())
+	f.runUntil(f.start(2, both()), 6, 3, 5, 100)
+	f.start(16, both(), runner.WithRestore(early), runner.WithRewind())
 	f.want(3, 5, 100, 100)
 }
 
@@ -249,8 +248,9 @@ func TestSourceWithAnotherIDBeginsAtAChangedPosition(t *testing.T) {
 	f.put("a", 0, 40)
 	f.runUntil(f.start(1, f.secondsOf("a"), log.option()), 2, 30)
 	log.want(t, anotherID, true)
+	log.want(t, snapshot.DiscardEventTimeKey, true)
 
-	f.start(16, f.secondsOf("other"), runner.WithAllowNonRestoredState())
+	f.start(16, f.secondsOf("other"), runner.WithAllowNonRestoredState(), runner.WithOption(snapshot.DiscardEventTimeKey, "again"))
 	f.want(30, 1, 2, 30)
 }
 

@@ -24,6 +24,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
+const century = 100 * 365 * 24 * time.Hour
+
 // logText is the log of a job.
 type logText struct {
 	mu   sync.Mutex
@@ -142,7 +144,7 @@ func TestRestoredWatermarkOnTheTestHost(t *testing.T) {
 	if got := runOnTestHost(t, path, build); len(got) != 1 || got[0] != 100_000 {
 		t.Errorf("the probe sees the watermark %v, want 100000", got)
 	}
-	punctual = punctual.Idle(time.Hour)
+	punctual = punctual.FollowWallClock(time.Hour)
 	if got := runOnTestHost(t, path, build); len(got) != 1 || got[0] != watermark.None {
 		t.Errorf("with another strategy, the probe sees the watermark %v, want none", got)
 	}
@@ -161,12 +163,14 @@ func TestHarnessRestoresWatermarksOnRequest(t *testing.T) {
 	}
 }
 
+// The first run stores what a release without a default for MaxAhead has stored.
 func TestMaxAheadRepairsAJobAfterATimestampFromTheFuture(t *testing.T) {
 	future := time.Now().AddDate(10, 0, 0).Unix()
 	for _, variant := range []string{"source", "assigner", "closed windows", "one of two sources"} {
 		t.Run(variant, func(t *testing.T) {
 			f := newFixture(t, 1)
-			strategy := inOrder
+			unlimited := inOrder.MaxAhead(century)
+			strategy := unlimited
 			build := func(j *stream.Job) stream.Stream[int64] {
 				switch variant {
 				case "assigner":
@@ -175,14 +179,14 @@ func TestMaxAheadRepairsAJobAfterATimestampFromTheFuture(t *testing.T) {
 					return stream.Aggregate(stream.KeyBy(f.from(j, "a", f.topic("a"), strategy), oneKey), "seconds", window.Tumbling(time.Second), agg.Sum(same),
 						func(_ int64, _ window.Span, sum int64) int64 { return sum }, stream.KeepWindowsClosed())
 				case "one of two sources":
-					return seconds(stream.Union(f.from(j, "a", f.topic("a"), strategy), stream.Filter(stream.From(j, "copy", f.topic("a"), inOrder), isProbe)))
+					return seconds(stream.Union(f.from(j, "a", f.topic("a"), strategy), stream.Filter(stream.From(j, "copy", f.topic("a"), unlimited), isProbe)))
 				}
 				return seconds(f.from(j, "a", f.topic("a"), strategy))
 			}
 			f.put("a", 0, 100, future, future+1)
 			f.runUntil(f.start(1, build), 3, 100, future)
 
-			strategy = inOrder.MaxAhead(time.Hour)
+			strategy = inOrder
 			f.put("a", 0, 200, 300)
 			var log logText
 			h := f.start(16, build, log.option())
@@ -202,10 +206,9 @@ func TestMaxAheadRepairsAJobAfterATimestampFromTheFuture(t *testing.T) {
 
 // The drain closes a window that ends years after MaxAhead, although no timestamp is from the future.
 func TestMaxAheadKeepsTheWindowsOfADrainClosed(t *testing.T) {
-	const century = 100 * 365 * 24 * time.Hour
 	f := newFixture(t, 1)
 	build := func(j *stream.Job) stream.Stream[int64] {
-		in := stream.KeyBy(f.from(j, "a", f.topic("a"), inOrder.MaxAhead(time.Hour)), oneKey)
+		in := stream.KeyBy(f.from(j, "a", f.topic("a"), inOrder), oneKey)
 		return stream.Aggregate(in, "centuries", window.Tumbling(century), agg.Sum(same),
 			func(_ int64, _ window.Span, sum int64) int64 { return sum }, stream.KeepWindowsClosed())
 	}

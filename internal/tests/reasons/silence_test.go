@@ -213,11 +213,13 @@ func TestEventTimeThatIsHoursAheadIsReported(t *testing.T) {
 			strategy := watermark.Bounded(time.Second, event.time)
 			discard(stream.From(j, "sales", datagen.Source(-1, local, datagen.Rate(50)), strategy), "out")
 		}))
-		j.awaitWarning("ahead of the clock", "operator=sales", "8 h", "time zone")
 		j.awaitFinding("time-ahead")
 		<-time.After(10 * time.Second)
 		if r := j.report(); r.Health.Rule != "healthy" || r.Totals.RecordsSkipped != 0 {
 			t.Errorf("the health is %+v, and the totals are %+v", r.Health, r.Totals)
+		}
+		if warnings := j.warnings("ahead"); len(warnings) > 0 {
+			t.Errorf("the job warns: %v", warnings)
 		}
 	})
 }

@@ -7,10 +7,12 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -40,6 +42,14 @@ func Script[T any](j *stream.Job, id string, items ...Item[T]) stream.Stream[T] 
 // the LSM backend with almost no memory.
 const backendVariable = "WEIR_TEST_STATE_BACKEND"
 
+const backfillPrefix = "backfill-"
+
+// Backfill is Script for a source whose old records must count. The first restore with that id discards event time, as a
+// new value of snapshot.DiscardEventTimeKey does.
+func Backfill[T any](j *stream.Job, id string, items ...Item[T]) stream.Stream[T] {
+	return Script(j, backfillPrefix+id, items...)
+}
+
 // Job builds a runnable job. Settings that o leaves unset are taken from the job's code.
 func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Job {
 	t.Helper()
@@ -48,6 +58,11 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 	g, err := j.Build()
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, n := range g.Nodes {
+		if n.Role == graph.Source && strings.HasPrefix(n.ID, backfillPrefix) {
+			g.DiscardLabel = n.ID
+		}
 	}
 	code := j.Options()
 	if o.Parallelism == 0 {

@@ -69,7 +69,12 @@ func read[T any](j *stream.Job, id string, idle time.Duration, splits [][]Item[T
 func strategy[T any](idle time.Duration) watermark.Strategy[Item[T]] {
 	s := watermark.Custom(watermark.Punctuated(func(i Item[T], _ time.Time) (time.Time, bool) {
 		return time.UnixMilli(i.At), i.wm
-	}), nil).WithTimestamps(func(i Item[T], _ int64) int64 { return i.At })
+	}), nil).WithTimestamps(func(i Item[T], _ int64) int64 {
+		if i.wm { // A record that is ahead of the clock would not reach the generator.
+			return min(i.At, time.Now().UnixMilli())
+		}
+		return i.At
+	}).MaxAhead(200 * 365 * 24 * time.Hour)
 	if idle > 0 {
 		s = s.Idle(idle)
 	}
