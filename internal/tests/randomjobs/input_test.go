@@ -134,6 +134,9 @@ func (in *input) fill(s *split, until int64) {
 		add(at - in.random.Int64N(in.disorder+1))
 	}
 	add(until)
+	if s.source.has("wrong clocks") && oneIn(in.random, 2) {
+		batch = slices.Insert(batch, in.random.IntN(len(batch)+1), in.wrongClock())
+	}
 	for i := 1; s.source.grows && i < maxPartitions; i++ { // Each partition must reach that time.
 		add(until)
 	}
@@ -143,6 +146,12 @@ func (in *input) fill(s *split, until int64) {
 	s.asleep = false
 	s.source.written = append(s.source.written, batch...)
 	s.source.stores[0].write(s.index, batch)
+}
+
+// wrongClock returns a record from the future. The model of event time ignores it, so it excuses no late record.
+func (in *input) wrongClock() record {
+	ahead := pick(in.random, 30*time.Minute, 5*time.Hour, 365*24*time.Hour)
+	return record{Key: in.random.Int64N(keys), At: time.Now().Add(ahead).UnixMilli(), Text: "wrong clock"}
 }
 
 // seal makes a source switch to its next store, or end. The next store must begin where all splits of this one end.

@@ -134,7 +134,7 @@ func drawSource(r *rand.Rand, kinds []sourceKind) sourcePlan {
 	add("Idle", !s.grows && !oneIn(r, 3))
 	add("FollowWallClock", !s.grows && !s.has("Idle") && oneIn(r, 5))
 	add("Punctuated", oneIn(r, 4))
-	add("MaxAhead", oneIn(r, 5))
+	add("wrong clocks", oneIn(r, 5))
 	add("Align", !s.assigned && oneIn(r, 5))
 	return s
 }
@@ -154,8 +154,6 @@ func (s sourcePlan) strategy(disorder int64, timeout time.Duration) strategy {
 			times = times.Idle(timeout)
 		case "FollowWallClock":
 			times = times.FollowWallClock(timeout)
-		case "MaxAhead":
-			times = times.MaxAhead(time.Hour)
 		case "Align":
 			times = times.Align("all", roundLength*ms/2).AlignInterval(discoveryInterval)
 		}
