@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 )
 
 // matcher pairs each record of a key with each rule, once, whichever comes first.
@@ -116,19 +117,22 @@ func TestBroadcastStateIsRestoredEverywhere(t *testing.T) {
 func TestEventTimeOfABroadcastFunction(t *testing.T) {
 	t.Parallel()
 	out := collect.New[string]()
-	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
+	gate := jobtest.NewGate()
+	rules := streamtest.NewSource[string](t)
+	rules.PushAt(time.UnixMilli(1), "r")
+	rules.Watermark(time.UnixMilli(20))
 	build := func(j *stream.Job) {
-		in := jobtest.Script(j, "in", script([]jobtest.Item[string]{jobtest.R("k-1", 5), jobtest.WM[string](100)}, hold(gates[0]))...)
-		rules := jobtest.Script(j, "rules", script([]jobtest.Item[string]{jobtest.R("r", 1), jobtest.WM[string](20)}, hold(gates[1]))...)
-		connected := stream.Connect(stream.KeyBy(in, key), stream.Broadcast(rules))
+		in := jobtest.Script(j, "in", script([]jobtest.Item[string]{jobtest.R("k-1", 5), jobtest.WM[string](100)}, hold(gate))...)
+		connected := stream.Connect(stream.KeyBy(in, key), stream.Broadcast(rules.Stream(j, "rules")))
 		stream.To(stream.KeyedBroadcastProcess(connected, "alarm", newAlarm), "out", out)
 	}
 	r := launch(t, t.TempDir(), embedded.Options{}, build)
-	r.reach(gates...)
-	r.checkpoint() // covers all records before the gates
+	r.reach(gate)
+	jobtest.Await(t, "a timer fires", func() bool { return out.Len() > 0 })
+	r.checkpoint() // covers all records before the gate
 	want(t, "timers at 20", out.Values(), "k at 10")
-	gates[0].Open()
-	gates[1].Open()
+	gate.Open()
+	rules.End()
 	r.end()
 	want(t, "timers", out.Values(), "k at 10", "k at 50")
 }

@@ -93,7 +93,7 @@ func TestTimersWaitForTheLoadAfterARestore(t *testing.T) {
 		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), oneKey), stream.KeyBy(rows, oneKey))
 		counted := stream.CoProcess(both, "count", func(r *state.Registry) rowCounter {
 			return rowCounter{state.ValueIn[int64](r, "rows"), state.ProcessingTimers(r), &reports}
-		})
+		}, stream.LoadFirst())
 		return stream.Union(labeled(rows, "table"), labeled(counted, "counted"))
 	})
 	e := f.start()
