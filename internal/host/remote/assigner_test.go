@@ -49,3 +49,27 @@ func TestScalingTheVertexOfAnAssignerDropsNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestAssignerKeepsSplitsApartThroughARestart(t *testing.T) {
+	f, in := newFixture(t), newFeed(7000)
+	in.splits = 7
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		return sum(stream.AssignEventTime(stream.From(j, "in", in), "time", inOrder()))
+	})
+	var cut atomic.Bool
+	f.host.Restarts = 1
+	f.host.Inject = func(testhost.Event) testhost.Fault {
+		if cut.Swap(false) {
+			return testhost.CutWorker
+		}
+		return testhost.None
+	}
+	e := f.start()
+	in.release(3500)
+	e.awaitRows(sums, keys)
+	cut.Store(true)
+	e.checkpoint()
+	in.release(in.end)
+	e.finish()
+	f.wantRows(sums, sumsOf(in.end))
+}
