@@ -35,7 +35,7 @@ func drawWindowResults(r *rand.Rand) operator {
 		w.emptyFor = 1 + r.Int64N(20)
 	}
 	about += fmt.Sprint(", skips unchanged ", w.skips, ", empty for ", w.emptyFor)
-	return operator{about: about, build: w.build, check: w.check, timed: w.timed()}
+	return operator{about: about, build: w.build, check: w.check, timed: w.timed(), delay: w.delay()}
 }
 
 func (w windowResults) build(s site) records {
@@ -163,12 +163,13 @@ type windowsOfWindows struct {
 func drawWindowsOfWindows(r *rand.Rand) operator {
 	for {
 		plain, about := drawSetup(r, pick(r, "Aggregate", "Apply", "ProcessWindow"))
-		// With lateness, a record that is on time can extend a session that has fired, whose retraction is then late.
+		// With lateness, a record behind the watermark can extend a session that has fired, whose retraction is then late.
 		if !plain.timed() || plain.Trigger == nil || plain.purging || plain.byCount || (plain.Merging && plain.Lateness > 0) {
 			continue
 		}
 		w := windowsOfWindows{plain, plain.Merging || oneIn(r, 2)}
-		return operator{about: fmt.Sprint(about, ", retracts ", w.retracts), build: w.build, check: w.check, timed: true}
+		about += fmt.Sprint(", retracts ", w.retracts)
+		return operator{about: about, build: w.build, check: w.check, timed: true, delay: w.delay()}
 	}
 }
 

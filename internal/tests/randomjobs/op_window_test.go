@@ -34,7 +34,7 @@ func drawCoGroup(r *rand.Rand) operator { return drawWindowsOf(r, pick(r, "CoGro
 
 func drawWindowsOf(r *rand.Rand, form string) operator {
 	w, about := drawSetup(r, form)
-	return operator{about: about, build: w.build, check: w.check, timed: w.timed(), single: w.keyless()}
+	return operator{about: about, build: w.build, check: w.check, timed: w.timed(), single: w.keyless(), delay: w.delay()}
 }
 
 func drawSetup(r *rand.Rand, form string) (w windows, about string) {
@@ -58,6 +58,14 @@ func drawSetup(r *rand.Rand, form string) (w windows, about string) {
 
 func (w windows) timed() bool   { return w.WindowsOf != nil && !w.Processing && !w.Global }
 func (w windows) keyless() bool { return strings.HasSuffix(w.form, "All") }
+
+// delay is operator.delay. A session waits a millisecond for a record at its end.
+func (w windows) delay() int64 {
+	if w.Merging && w.timed() {
+		return 1
+	}
+	return 0
+}
 
 // gap is the gap of the session that v begins, with window.SessionBy.
 func (v record) gap() int64 { return 1 + v.At%9 }
