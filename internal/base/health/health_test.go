@@ -148,7 +148,8 @@ func TestTableOfReasons(t *testing.T) {
 			t.Errorf("reason %d needs a name of its own, a text without a comma, and advice: %+v", r, d)
 		}
 		names[d.Name] = true
-		if wantsMessage := d.Class != Intended && r != WrongTimeUnit; wantsMessage != (d.Message != "") {
+		// An operator logs the wrong unit itself, and a record that is ahead harms no other.
+		if wantsMessage := d.Class != Intended && r != WrongTimeUnit && r != Ahead; wantsMessage != (d.Message != "") {
 			t.Errorf("%s has the class %s and the message %q", d.Name, d.Class, d.Message)
 		}
 	}
