@@ -22,6 +22,16 @@ type produced struct {
 
 const producedJSON = `{"s":1709296200.123,"ms":"1709296200123","us":1709296200123000.0,"at":"2024-03-01 12:30:00.123","n":"9007199254740993","f":"19.99"}`
 
+func TestMissingEpochTimeIsTheZeroTime(t *testing.T) {
+	v, err := JSON[produced]().Decode([]byte(`{"ms":null}`))
+	expect.NoError(t, err)
+	for i, got := range []time.Time{v.S.Time(), v.Ms.Time(), v.Us.Time()} {
+		if !got.IsZero() {
+			t.Errorf("time %d is %v", i, got)
+		}
+	}
+}
+
 func TestFieldTypesUseThePlan(t *testing.T) {
 	expect.SkipUnlessBorrowing(t)
 	c, src := JSON[produced](), []byte(producedJSON)

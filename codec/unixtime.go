@@ -16,6 +16,8 @@ const (
 // a fraction. It is read from a JSON number, from a number in quotes and from text such
 // as a CSV cell, and is written as a number. A time outside the years 0 to 9999 is an
 // error when it is read. JSON null leaves the field unchanged.
+//
+// The value 0 stands for a missing time, because a field that the input lacks has that value.
 type UnixSeconds float64
 
 // UnixMillis is like UnixSeconds for whole milliseconds. A fraction other than zero is
@@ -26,17 +28,30 @@ type UnixMillis int64
 // an error.
 type UnixMicros int64
 
-// Time returns the time in UTC, rounded to a microsecond.
+// Time returns the time in UTC, rounded to a microsecond. For 0 it returns the zero time.
 func (u UnixSeconds) Time() time.Time {
+	if u == 0 {
+		return time.Time{}
+	}
 	seconds, fraction := math.Modf(float64(u))
 	return time.Unix(int64(seconds), int64(math.Round(fraction*1e6))*1e3).UTC()
 }
 
-// Time returns the time in UTC.
-func (u UnixMillis) Time() time.Time { return time.UnixMilli(int64(u)).UTC() }
+// Time returns the time in UTC. For 0 it returns the zero time.
+func (u UnixMillis) Time() time.Time {
+	if u == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(u)).UTC()
+}
 
-// Time returns the time in UTC.
-func (u UnixMicros) Time() time.Time { return time.UnixMicro(int64(u)).UTC() }
+// Time returns the time in UTC. For 0 it returns the zero time.
+func (u UnixMicros) Time() time.Time {
+	if u == 0 {
+		return time.Time{}
+	}
+	return time.UnixMicro(int64(u)).UTC()
+}
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (u *UnixSeconds) UnmarshalText(text []byte) error {

@@ -50,11 +50,7 @@ func Convert(epoch any, unit time.Duration) (int64, error) {
 	if s, ok := epoch.(codec.UnixSeconds); ok && !(firstSecond <= s && s < endSecond) {
 		return 0, fmt.Errorf("the time, %v seconds from 1970, is outside the years 0 to 9999", s)
 	}
-	stamp, ok := epoch.(codec.Timestamp)
-	t := stamp.Time
-	if !ok {
-		t = epoch.(interface{ Time() time.Time }).Time()
-	}
+	t := instant(epoch)
 	if err := checkRange(t); err != nil {
 		return 0, err
 	}
@@ -69,6 +65,17 @@ func Convert(epoch any, unit time.Duration) (int64, error) {
 		return 0, fmt.Errorf("%s is more precise than the column's unit of %v; round the value, or use a smaller unit in the schema", t.Format(time.RFC3339Nano), unit)
 	}
 	return micros / unit.Microseconds(), nil
+}
+
+// instant returns the time of an argument of Convert.
+func instant(epoch any) time.Time {
+	if stamp, ok := epoch.(codec.Timestamp); ok {
+		return stamp.Time
+	}
+	if reflect.ValueOf(epoch).IsZero() { // The method Time returns the year 1, but a column must read back as 0.
+		return time.Unix(0, 0).UTC()
+	}
+	return epoch.(interface{ Time() time.Time }).Time()
 }
 
 // The years 0 to 9999, in seconds since 1970.

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -64,6 +65,12 @@ func TestAdvisedKeyGetsPastTheFailure(t *testing.T) {
 		"no timestamp": func(j *stream.Job) numbers {
 			s := stream.Rebalance(stream.FromSlice(j, "in", upTo(6), withoutTime(rejectSevenths)))
 			return operators["Aggregate"](stream.Map(s, same), rejectPoison)
+		},
+		"has no timestamp": func(j *stream.Job) numbers {
+			// The record 3 has the value of a field that the input lacks.
+			epochs := []codec.UnixMillis{1, 2, 3, 0, 4, 5}
+			s := stream.FromSlice(j, "in", upTo(6), watermark.Monotonous(func(n int64) time.Time { return epochs[n].Time() }))
+			return operators["Aggregate"](stream.Map(stream.Rebalance(s), same), rejectPoison)
 		},
 		`"record":3`: func(j *stream.Job) numbers {
 			return operators["Match"](read(j, 6), rejectPoison, stream.RecordCodec[int64](faultyCodec{rejectSevenths, rejectPoison}))
