@@ -14,7 +14,7 @@ import (
 //     codec of that name, such as Int64.
 //   - Integer types that implement encoding.TextMarshaler and TextUnmarshaler use their text, even
 //     inside another value. An enum is therefore stored by name and not by number.
-//   - time.Time uses Time.
+//   - time.Time uses the encoding of Time.
 //   - Other types that implement TextMarshaler and TextUnmarshaler, or else BinaryMarshaler and
 //     BinaryUnmarshaler, with value or pointer receivers, use those methods.
 //   - Structs, slices, arrays, maps and pointers use Avro with an inferred schema (see Avro), or
@@ -31,8 +31,8 @@ import (
 // as a nil pointer. Except in the types of the previous paragraph, a nil embedded pointer decodes
 // as a pointer to a zero struct; give the field a name if nil has a meaning.
 //
-// State and aggregators do not use this encoding where it would change a value, as JSON does, even if they are
-// given this codec. They store such a type field by field, unless the job keeps JSON; see docs/reference/state-types.md.
+// State and aggregators do not use this encoding where it would change a value, as JSON and Time do, even if
+// they are given this codec. They store such a type field by field, unless the job keeps JSON; see docs/reference/state-types.md.
 //
 // For returns an error if part of a value would be lost: unexported struct fields, interfaces,
 // channels or functions. Give such types a custom codec, or omit the field deliberately with the
@@ -40,7 +40,8 @@ import (
 // take protobuf.For.
 func For[T any]() (Codec[T], error) {
 	t := avrotype.Of[T]()
-	if c, ok := predeclared(t.Go).(Codec[T]); ok {
+	// State replaces the default codec of a time, so it must differ from a Time that the user has chosen.
+	if c, ok := predeclared(t.Go).(Codec[T]); ok && t.Go != timeType {
 		return c, nil
 	}
 	c, err := defaultCoder(t)

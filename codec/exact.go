@@ -45,7 +45,9 @@ func stateCoder(g avrotype.Type) (*coder, error) {
 func replacement(t reflect.Type, byDefault *coder) *coder {
 	base := baseOf(byDefault)
 	l := exact.Of(t, schema.Form{Base: base})
-	if scalarCoder(t) != nil || base != schema.JSONBase && base != schema.NoBase && !l.BaseAlters {
+	// The default coder of a time drops its offset.
+	alters := base == schema.JSONBase || base == schema.NoBase || l.BaseAlters || t == timeType
+	if scalarCoder(t) != nil || !alters {
 		return nil
 	}
 	return exactCoder(l, byDefault)
@@ -112,6 +114,8 @@ func (c *coder) resolveDefault(stored Format) (decoder, []change.Note, error) {
 	case c.replaced != nil && c.replaced.lossyFor(stored) != nil:
 	case stored.ID == "json" && stored.Version == 1:
 		return c.storedJSON(), nil, nil
+	case c.typ == timeType && stored == Format{ID: Time().Format().ID, Version: 1}:
+		stored.Size = timeSize // The formats of lists and maps omit the size of their elements.
 	case (base == schema.JSONBase || base == schema.NoBase || base == schema.MessageJSONBase) && hasFields(stored):
 		// The type had another default when it was stored. The fieldwise encoding is closest to that one.
 		if between, conv, err := c.fieldwiseConversion(stored); err == nil {

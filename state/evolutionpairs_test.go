@@ -78,7 +78,7 @@ func TestEvolutionRefused(t *testing.T) {
 	refuse[float64, float32](t, "it is float64 in the snapshot and float32 now")
 	refuse[float32, int64](t, "it is float32 in the snapshot and int64 now")
 	refuse[int32, string](t, "it is int32 in the snapshot and string now")
-	refuse[time.Time, int64](t, "no conversion rule")
+	refuse[time.Time, int64](t, "it is time.Time in the snapshot and int64 now")
 	refuse[[2]uint8, [3]uint8](t, "it is [2]byte in the snapshot and [3]byte now")
 	refuse[*int64, int64](t, "it is *int64 in the snapshot and int64 now")
 	refuse[v1, narrower](t, "field A is int64 in the snapshot and int32 now")

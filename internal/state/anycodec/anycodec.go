@@ -183,9 +183,6 @@ func (t *Type) newState() (*Codec, error) {
 		c, err := t.exact.State()
 		return c.InJSON(), err
 	}
-	if t.Reflect == reflect.TypeFor[time.Time]() {
-		return t.Default()
-	}
 	found, err := library().State(t.avro)
 	if err != nil {
 		return nil, err

@@ -144,11 +144,14 @@ func parseSchemas(stored, wanted codec.Format) (from, to *schema.Schema, err err
 
 // sizeOf returns the size of values that were stored by a custom codec.
 func sizeOf(stored, wanted codec.Format) int {
-	if tree, err := schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size); err == nil && tree.Known() {
+	tree, err := schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size)
+	switch {
+	case err == nil && tree.Known():
 		return tree.Size()
-	}
-	if stored.ID == wanted.ID {
+	case stored.ID == wanted.ID:
 		return wanted.Size
+	case err == nil: // The formats of lists and maps omit the size, but the id of a time implies it.
+		return tree.Size()
 	}
 	return stored.Size
 }
