@@ -465,8 +465,11 @@ func FuzzCodecs(f *testing.F) {
 	f.Add(b)
 	b, _ = enumerationCodec{}.Append(nil, Enumeration{Seen: []Info{{filterNote + "x", 1, epoch}, {skippedNote + "a", 1, epoch}}})
 	f.Add(b)
+	b, _ = enumerationCodec{}.Append(nil, Enumeration{Seen: []Info{storedTimes{1: 2}.note("s")}})
+	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := (enumerationCodec{}).Decode(b); err == nil {
+			restoreTimes(&e, "s")
 			m := newSeenFiles(defaultRemember)
 			m.restore(&e)
 			m.take([]Info{{Path: "a"}, {Path: "b"}}, epoch)

@@ -43,10 +43,11 @@ type enumerator struct {
 	// is pending. writing holds the listing's files that QuietFor still excludes. backlog is the
 	// number of assignments that its other files still need.
 	done    func()
-	writing map[string]bool
+	writing map[string]Info
 	backlog int
-	// loading is true while an awaited initial load lacks files of the first listing.
-	loading bool
+	// loading is true while an awaited initial load lacks files of the first listing. unloaded holds those files.
+	loading  bool
+	unloaded map[string]Info
 	// catchingUp is true in a scheduled run until all readers have had nothing to read at once.
 	catchingUp bool
 }
@@ -99,6 +100,7 @@ func (e *enumerator) Start() error {
 }
 
 func (e *enumerator) discover(ctx context.Context) (any, error) {
+	e.order.awaitPreviews(ctx)
 	done := e.discovery.Begin()
 	found, err := e.config.list(ctx, e.storage)
 	if err != nil {
@@ -178,11 +180,17 @@ func (e *enumerator) discovered(result any, err error) error {
 	for _, f := range fresh {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
 	}
-	e.awaitAssignment(result.(listing), quiet)
-	e.loading = e.loading && len(e.writing) > 0
+	writing := excluded(found, quiet)
+	e.noteGrowing(writing)
+	e.awaitAssignment(result.(listing).done, writing)
+	if !e.ready {
+		e.unloaded = maps.Clone(writing)
+	}
+	keepOnly(e.unloaded, writing)
+	e.loading = e.loading && len(e.unloaded) > 0
 	if e.loading && !e.ready {
 		e.ctx.Logger().Warn("the initial load waits for files that were modified within the file.QuietFor period; move a file that never stops changing out of the source",
-			"files", len(e.writing), "first", slices.Min(slices.Collect(maps.Keys(e.writing))))
+			"files", len(writing), "first", slices.Min(slices.Collect(maps.Keys(writing))))
 	}
 	e.started, e.ready, e.assigning = true, true, true
 	return e.serveQueue()
@@ -206,27 +214,40 @@ func (e *enumerator) relisted(result any, _ error) error {
 	return e.serveQueue()
 }
 
-// awaitAssignment makes l the pending listing, whose files must be assigned before it is reported.
+// awaitAssignment makes a listing the pending listing, whose files must be assigned before done reports it.
 // If a listing is already pending, it updates that listing instead.
-func (e *enumerator) awaitAssignment(l listing, quiet []Info) {
-	writing := map[string]bool{}
-	if len(quiet) < len(l.files) {
-		for _, f := range l.files {
-			writing[f.Path] = true
-		}
-		for _, f := range quiet {
-			delete(writing, f.Path)
-		}
-	}
+func (e *enumerator) awaitAssignment(done func(), writing map[string]Info) {
 	switch {
 	case e.done == nil:
-		e.done = l.done
+		e.done = done
 		e.writing = writing
 		e.backlog = len(e.unassigned)
 	case len(e.writing) > 0:
-		maps.DeleteFunc(e.writing, func(path string, _ bool) bool { return !writing[path] })
+		keepOnly(e.writing, writing)
 		e.backlog = len(e.unassigned)
 	}
+}
+
+// excluded returns, by path, the files that quiet lacks.
+func excluded(found, quiet []Info) map[string]Info {
+	if len(quiet) == len(found) {
+		return nil
+	}
+	writing := map[string]Info{}
+	for _, f := range found {
+		if _, isQuiet := slices.BinarySearchFunc(quiet, f, byPath); !isQuiet {
+			writing[f.Path] = f
+		}
+	}
+	return writing
+}
+
+// keepOnly removes the paths that kept lacks from files.
+func keepOnly(files, kept map[string]Info) {
+	maps.DeleteFunc(files, func(path string, _ Info) bool {
+		_, ok := kept[path]
+		return !ok
+	})
 }
 
 // quiet filters out the files that were modified too recently for QuietFor.
@@ -295,9 +316,6 @@ func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
 // serveWaiting answers as many waiting requests as possible, and drops the requests of readers that
 // have failed.
 func (e *enumerator) serveWaiting() error {
-	if e.order != nil && e.order.previewing {
-		return nil
-	}
 	if err := e.returnOwned(); err != nil {
 		return err
 	}
@@ -306,6 +324,8 @@ func (e *enumerator) serveWaiting() error {
 	for _, subtask := range e.waiting {
 		switch {
 		case !slices.Contains(readers, subtask):
+		case e.awaitsPreviews():
+			still = append(still, subtask)
 		case len(e.unassigned) > 0:
 			if err := e.assignNext(subtask); err != nil {
 				return err
@@ -324,9 +344,12 @@ func (e *enumerator) serveWaiting() error {
 		}
 	}
 	e.waiting = still
+	if e.order.isPreviewing() {
+		return nil
+	}
 	e.catchingUp = e.catchingUp && (e.loading || len(still) < e.ctx.Parallelism())
 	// With an order, the hold on event time covers the splits that remain in the queue.
-	if e.done != nil && len(e.writing) == 0 && (e.backlog <= 0 || e.order != nil) {
+	if e.done != nil && !e.awaitsGrowing() && (e.backlog <= 0 || e.order != nil) {
 		e.done()
 		e.done = nil
 	}
@@ -342,7 +365,7 @@ func (e *enumerator) assignNothing(subtask int) error {
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {
 	s := Enumeration{Started: e.started, Unassigned: slices.Clone(e.unassigned)}
-	e.seen.store(&s)
+	e.seen.store(&s, e.timeNotes()...)
 	return s, nil
 }
 

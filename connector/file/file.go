@@ -4,8 +4,8 @@
 //
 // Each file is read once and must not change while it is read. Every record is read exactly
 // once, even after failures. Large files are split into ranges that several subtasks read in
-// parallel. Files are assigned in the order of their paths, or of their first event times if the source
-// has a watermark strategy. The format and the timestamp function then see the first records of a file twice.
+// parallel. Files are assigned in the order of their paths, or of their first event times if the job
+// needs the watermarks of the source. The format and the timestamp function then see the first records of a file twice.
 package file
 
 import (
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -187,6 +188,8 @@ func Remember(d time.Duration) Option {
 // QuietFor reads a file only if it has not been modified for d, by the clock of this machine. A
 // source with [Watch] waits for newer files, and a bounded source skips them. The default is 0:
 // files must be complete when they appear, for example because they are renamed into place.
+//
+// While a source with Watch waits for a file, event time stays before the file's first record.
 func QuietFor(d time.Duration) Option {
 	return func(c *sourceConfig) { c.quiet = max(0, d) }
 }
@@ -312,7 +315,7 @@ func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restore
 	if err := e.checkPaths(); err != nil {
 		return nil, errors.Join(err, e.release())
 	}
-	e.order = newTimeOrder(ctx.Context(), previewOf(s.format))
+	e.orderBy(s.format, reflect.TypeFor[T](), previewOf(s.format), restored)
 	return e, nil
 }
 

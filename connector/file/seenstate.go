@@ -19,6 +19,7 @@ const (
 	listedNote  = notePrefix + "listed:"
 	horizonNote = notePrefix + "horizon:"
 	firstNote   = notePrefix + "first:"
+	timesNote   = notePrefix + "times:"
 )
 
 func isNote(f Info) bool { return strings.HasPrefix(f.Path, notePrefix) }
@@ -48,9 +49,11 @@ func withHorizon(all []Info, horizon time.Time) []Info {
 	return append(all, Info{Path: horizonNote, ModTime: horizon})
 }
 
-func (m *seenFiles) store(e *Enumeration) {
+// store sets the fields of e that describe the discovered files. It adds the given notes to its own.
+func (m *seenFiles) store(e *Enumeration, notes ...Info) {
 	e.Horizon = m.horizon
 	e.Seen = slices.SortedFunc(maps.Values(m.seen), byPath)
+	e.Seen = append(e.Seen, notes...)
 	for _, path := range slices.Sorted(maps.Keys(m.changed)) {
 		e.Seen = append(e.Seen, Info{Path: changedNote + path})
 	}

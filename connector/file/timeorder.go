@@ -3,182 +3,290 @@ package file
 import (
 	"cmp"
 	"context"
-	"runtime/debug"
+	"maps"
+	"reflect"
 	"slices"
-	"sync"
 	"sync/atomic"
 
-	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/watermark"
 )
 
-const (
-	// previewRecords is how many records are read from the beginning of a split. One would do, but it may lack a
-	// timestamp or exceed MaxAhead, and a split without a first watermark is read before all others.
-	previewRecords = 16
-	// previewers is how many splits are opened at once. At 150 ms per file in an object storage, 10,000 files take 3 minutes.
-	previewers = 8
-	// largeFile is the size above which only as many files are previewed at once as the source has readers. A preview
-	// can need the memory of a reader: a Parquet page with 1,024 values of 100 kB takes 100 MB, for any number of records.
-	largeFile = 8 << 20
-)
-
-// previewFunc reads the first records of a part. Its results are the arguments of frontier.Order.First.
-type previewFunc func(*Part) (records any, times []int64)
-
-// previewOf returns the previewFunc of a format. It ignores errors, which the reader of the split reports.
-//
-//go:noinline
-func previewOf[T any](format Format[T]) previewFunc {
-	return func(p *Part) (any, []int64) {
-		var b splitreader.Batch[T]
-		r, err := format.Open(p)
-		if err != nil {
-			return nil, nil
-		}
-		defer r.Close()
-		for len(b.Vals) == 0 && err == nil && p.ctx.Err() == nil {
-			err = r.Read(&b, previewRecords)
-		}
-		return &b.Vals, b.Times
-	}
-}
-
-// timeOrder orders the splits by their first event times. It is not stored, because the next attempt may
-// have another strategy.
+// timeOrder orders the splits by their first watermarks, and holds event time at the earliest split that no reader has.
+// The first watermark of a split precedes all its records. It is watermark.None if that is all that can be known.
 type timeOrder struct {
 	*frontier.Order
+	// preview is nil if no file is opened for its time. Event time then waits until all splits are assigned.
 	preview previewFunc
-	// first holds, for each unassigned split, a watermark that precedes its records.
-	first map[Split]int64
-	// previewing is true while first is incomplete. No split is assigned then.
-	previewing bool
+	isText  bool // see textFormat
+	// first holds the first watermarks of the queue, of growing and of reading, as far as they are known.
+	first map[rangeID]int64
+	// growing holds, by path, the first range of each file that will be read once QuietFor allows it.
+	growing map[string]Split
+	// reading holds the last split of each subtask, which a restore may return to the queue.
+	reading map[int]Split
+
+	// restored holds the times of the snapshot, until all its splits are back in the queue. They apply once checked is
+	// true; see checkRestored.
+	restored storedTimes
+	checked  bool
+
+	// previews is nil unless files are being opened. It is closed when their times are in first.
+	previews atomic.Pointer[chan struct{}]
 	// backlogEnd is the highest first watermark in the attempt's first listing, or watermark.None if that listing had
-	// incomplete files. A file that appears later is not expected to begin before it.
+	// a growing file without one. A file that appears later is not expected to begin before it.
 	backlogEnd int64
 	sorted     bool // the first listing has been sorted
 }
 
-// newTimeOrder returns nil unless the source makes watermarks.
-func newTimeOrder(ctx context.Context, preview previewFunc) *timeOrder {
-	order := frontier.OrderOf(ctx)
+// orderBy sets e.order, unless the source makes no watermarks. format is a Format of the type records.
+func (e *enumerator) orderBy(format any, records reflect.Type, preview previewFunc, restored *Enumeration) {
+	order := frontier.OrderOf(e.ctx.Context())
 	if order == nil {
-		return nil
+		return
 	}
-	order.Hold(watermark.None, false)
-	return &timeOrder{Order: order, preview: preview, first: map[Split]int64{}, backlogEnd: watermark.None}
+	o := &timeOrder{Order: order, first: map[rangeID]int64{}, reading: map[int]Split{}, backlogEnd: watermark.None}
+	_, o.isText = format.(textFormat)
+	switch {
+	case order.First == nil:
+	case order.Records != records:
+		e.ctx.Logger().Info("event time waits until all files are assigned, because a wrapper of the source changes the type " +
+			"of their records; that takes less memory if the file's format or a later operator converts them")
+	default:
+		o.preview = preview
+	}
+	if restored != nil && o.preview != nil {
+		o.restored = restoreTimes(restored, order.Strategy)
+	}
+	o.Hold(watermark.None, false)
+	e.order = o
 }
 
-// serveQueue continues the assignment after splits were added to the queue. With a timeOrder, it first reads their first
-// records and sorts the queue.
-func (e *enumerator) serveQueue() error {
-	o := e.order
-	if o == nil || o.previewing {
-		return e.serveWaiting()
+func (o *timeOrder) isPreviewing() bool { return o != nil && o.previews.Load() != nil }
+
+// awaitPreviews delays a listing. If each listing could add files to those that are being opened, a slow storage would
+// never let event time advance. Any goroutine may call it.
+func (o *timeOrder) awaitPreviews(ctx context.Context) {
+	if o == nil {
+		return
 	}
-	known := make(map[Split]int64, len(e.unassigned))
-	var unknown []Split
-	for _, s := range e.unassigned {
-		if first, ok := o.first[s]; ok {
-			known[s] = first
-		} else {
-			unknown = append(unknown, s)
+	if done := o.previews.Load(); done != nil {
+		select {
+		case <-*done:
+		case <-ctx.Done():
 		}
 	}
-	o.first = known
-	if len(unknown) > 0 {
-		e.startPreview(unknown)
+}
+
+// noteGrowing replaces the growing files.
+func (e *enumerator) noteGrowing(writing map[string]Info) {
+	if e.order == nil || e.config.every <= 0 {
+		return
+	}
+	e.order.growing = map[string]Split{}
+	for path, f := range writing {
+		_, isKnown := e.seen.seen[path]
+		if willBeRead := !isKnown || e.config.reread; willBeRead {
+			e.order.growing[path] = e.cut(f)[0]
+		}
+	}
+}
+
+// awaitsGrowing reports whether the pending listing has a growing file whose time is unknown. Event time then stays
+// where it was before that file appeared.
+func (e *enumerator) awaitsGrowing() bool {
+	if e.order == nil {
+		return len(e.writing) > 0
+	}
+	for path := range e.writing {
+		if s, ok := e.order.growing[path]; ok && e.order.first[rangeOf(s)] == watermark.None {
+			return true
+		}
+	}
+	return false
+}
+
+// serveQueue continues the assignment after splits were added to the queue. With a timeOrder, it first finds their first
+// watermarks and sorts the queue.
+func (e *enumerator) serveQueue() error {
+	o := e.order
+	if o == nil || o.isPreviewing() {
+		return e.serveWaiting()
+	}
+	if e.checkRestored() {
 		return nil
 	}
-	slices.SortStableFunc(e.unassigned, func(a, b Split) int { return cmp.Compare(o.first[a], o.first[b]) })
-	if !o.sorted && len(e.writing) == 0 && len(e.unassigned) > 0 {
-		o.backlogEnd = o.first[e.unassigned[len(e.unassigned)-1]]
+	if unknown := e.collectTimes(); len(unknown) > 0 {
+		if !o.sorted {
+			e.ctx.Logger().Info("file source reads the first records of each split, to order the splits by event time", "splits", len(unknown))
+		}
+		e.startPreviews(unknown, func(firsts []int64) {
+			for i, s := range unknown {
+				o.first[rangeOf(s)] = firsts[i]
+			}
+		})
+		return e.serveWaiting()
+	}
+	slices.SortStableFunc(e.unassigned, func(a, b Split) int { return cmp.Compare(o.first[rangeOf(a)], o.first[rangeOf(b)]) })
+	if !o.sorted && !e.awaitsGrowing() && len(e.unassigned) > 0 {
+		o.backlogEnd = o.first[rangeOf(e.unassigned[len(e.unassigned)-1])]
 	}
 	o.sorted = true
+	if e.assigning {
+		o.restored = nil
+	}
 	e.holdEventTime()
 	return e.serveWaiting()
 }
 
-func (e *enumerator) startPreview(splits []Split) {
+// checkRestored reports whether it has begun to compare one restored time with its file. The name of a strategy does not
+// show that a timestamp function or the time zone of a format has changed, and a time that is too late would make
+// records late.
+func (e *enumerator) checkRestored() bool {
 	o := e.order
-	o.previewing = true
-	o.Hold(watermark.None, false)
-	if !o.sorted {
-		e.ctx.Logger().Info("file source reads the first records of each split, to order the splits by event time", "splits", len(splits))
+	if o.checked || len(o.restored) == 0 {
+		return false
 	}
-	firsts := make([]int64, len(splits))
-	large := make(chan struct{}, e.ctx.Parallelism())
-	preview := func(ctx context.Context, s Split) int64 {
-		if s.Size > largeFile {
-			large <- struct{}{} // Each holder ends with ctx.
-			defer func() { <-large }()
+	i := slices.IndexFunc(e.unassigned, func(s Split) bool {
+		_, ok := o.restored[digestOfRange(s)]
+		return ok
+	})
+	if i < 0 {
+		return false
+	}
+	sample := e.unassigned[i]
+	e.startPreviews([]Split{sample}, func(firsts []int64) {
+		o.checked = true
+		if firsts[0] != o.restored[digestOfRange(sample)] {
+			o.restored = nil
+			o.first[rangeOf(sample)] = firsts[0]
 		}
-		return e.firstWatermark(ctx, s)
+	})
+	return true
+}
+
+// collectTimes rebuilds o.first for the present splits, and returns those that must be opened for it.
+func (e *enumerator) collectTimes() (unknown []Split) {
+	o := e.order
+	before := o.first
+	o.first = make(map[rangeID]int64, len(e.unassigned))
+	for _, s := range o.reading {
+		o.first[rangeOf(s)] = before[rangeOf(s)]
 	}
+	collect := func(s Split, isWorthOpening bool) {
+		first, known := before[rangeOf(s)]
+		if !known && o.checked {
+			first, known = o.restored[digestOfRange(s)]
+		}
+		switch {
+		case known:
+			o.first[rangeOf(s)] = first
+		case isWorthOpening && o.preview != nil && s.Size > 0:
+			unknown = append(unknown, s)
+		default:
+			o.first[rangeOf(s)] = watermark.None
+		}
+	}
+	// While the source keeps up with its files, each goes to a waiting reader at once, so their order does not matter.
+	keepsUp := o.sorted && len(e.unassigned) <= len(e.waiting)
+	for _, s := range e.unassigned {
+		collect(s, !keepsUp)
+	}
+	for _, s := range o.growing {
+		collect(s, true)
+	}
+	return unknown
+}
+
+// startPreviews holds event time until store has received the first watermarks of the splits.
+func (e *enumerator) startPreviews(splits []Split, store func(firsts []int64)) {
+	done, readers := make(chan struct{}), e.ctx.Parallelism()
+	e.order.previews.Store(&done)
+	e.order.Hold(watermark.None, false)
 	e.ctx.CallAsync(func(ctx context.Context) (any, error) {
-		var next atomic.Int64
-		var running sync.WaitGroup
-		for range min(previewers, len(splits)) {
-			running.Go(func() {
-				for i := next.Add(1) - 1; i < int64(len(splits)) && ctx.Err() == nil; i = next.Add(1) - 1 {
-					firsts[i] = preview(ctx, splits[i])
-				}
-			})
-		}
-		running.Wait()
-		return nil, ctx.Err()
-	}, func(_ any, err error) error {
+		return e.firstWatermarks(ctx, splits, readers), ctx.Err()
+	}, func(firsts any, err error) error {
 		if err != nil {
 			return err
 		}
-		for i, s := range splits {
-			o.first[s] = firsts[i]
-		}
-		o.previewing = false
+		store(firsts.([]int64))
+		e.order.previews.Store(nil)
+		close(done)
 		return e.serveQueue()
 	}, 0, 0)
 }
 
-// firstWatermark returns a watermark that precedes the unread records of a split. Whatever fails gives watermark.None,
-// so that the split is assigned first, and its reader handles the failure.
-func (e *enumerator) firstWatermark(ctx context.Context, s Split) (first int64) {
-	first = watermark.None
-	defer func() {
-		if cause := recover(); cause != nil {
-			e.ctx.Logger().Warn("a panic ended the search for the first event time of a split, so the split is read first",
-				"split", s.SplitID(), "panic", printable.Value(cause), "stack", string(debug.Stack()))
-		}
-	}()
-	p := NewPart(ctx, e.storage, s, e.config.compression)
-	p.charset = e.config.charset
-	p.undecodable = func(int64, []byte, error) error { return nil }
-	if records, times := e.order.preview(p); len(times) > 0 {
-		first = e.order.First(records, times)
+// awaitsPreviews reports whether no request can be answered yet. Splits that are already sorted need not wait for the
+// times of later listings.
+func (e *enumerator) awaitsPreviews() bool {
+	o := e.order
+	if !o.isPreviewing() {
+		return false
 	}
-	return first
+	if !o.sorted || len(e.unassigned) == 0 {
+		return true
+	}
+	_, known := o.first[rangeOf(e.unassigned[0])]
+	return !known
 }
 
 // assignNext assigns the first split of the queue.
 func (e *enumerator) assignNext(subtask int) error {
 	next := e.unassigned[0]
 	e.unassigned, e.backlog = e.unassigned[1:], e.backlog-1
-	if e.order == nil {
+	o := e.order
+	if o == nil {
 		return e.ctx.Assign(subtask, next)
 	}
-	if err := e.order.Assign(e.order.first[next], func() error { return e.ctx.Assign(subtask, next) }); err != nil {
+	o.reading[subtask] = next
+	if err := o.Assign(o.first[rangeOf(next)], func() error { return e.ctx.Assign(subtask, next) }); err != nil {
 		return err
 	}
-	e.holdEventTime()
+	if !o.isPreviewing() {
+		e.holdEventTime()
+	}
 	return nil
 }
 
-// holdEventTime holds event time at the first split of the sorted queue.
+// holdEventTime holds event time at the first split of the sorted queue, or at an earlier growing file.
 func (e *enumerator) holdEventTime() {
+	o := e.order
 	hold := watermark.End
 	if len(e.unassigned) > 0 {
-		hold = e.order.first[e.unassigned[0]]
+		hold = o.first[rangeOf(e.unassigned[0])]
 	}
-	e.order.Hold(hold, hold <= e.order.backlogEnd)
+	earliest, earliestPath := watermark.End, ""
+	for path, s := range o.growing {
+		first := o.first[rangeOf(s)]
+		if first < earliest || first == earliest && path < earliestPath {
+			earliest, earliestPath = first, path
+		}
+		if first != watermark.None { // awaitsGrowing covers the others.
+			hold = min(hold, first)
+		}
+	}
+	o.Hold(hold, hold <= o.backlogEnd)
+	if e.config.every > 0 {
+		o.Describe(frontier.Folder{Name: e.config.withStorage(e.config.where()), GrowingFile: earliestPath})
+	}
+}
+
+// timeNotes returns the note with the first watermarks of the splits that a restore can find unfinished, if any is known.
+func (e *enumerator) timeNotes() []Info {
+	o := e.order
+	if o == nil {
+		return nil
+	}
+	times := storedTimes{}
+	maps.Copy(times, o.restored)
+	for _, s := range slices.AppendSeq(slices.Clip(e.unassigned), maps.Values(o.reading)) {
+		// A failure of the storage also gives watermark.None, so the next start tries again.
+		if first, known := o.first[rangeOf(s)]; known && first != watermark.None {
+			times[digestOfRange(s)] = first
+		}
+	}
+	if len(times) == 0 {
+		return nil
+	}
+	return []Info{times.note(o.Strategy)}
 }

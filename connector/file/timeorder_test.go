@@ -228,7 +228,7 @@ func TestPreviewOpensNoMoreLargeFilesThanTheReaders(t *testing.T) {
 			fsys := fstest.MapFS{"in/a": content, "in/b": content, "in/c": content}
 			jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
 				src := file.Source("in", format, file.In(file.FS(fsys)))
-				stream.To(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), "out", collect.New[int64]())
+				stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), 1), "out", collect.New[int64]())
 			})
 			if format.crowded.Load() != wantCrowded {
 				t.Errorf("more than two files of %d bytes were open: %v, want %v", size, !wantCrowded, wantCrowded)

@@ -93,6 +93,8 @@ type ForEnumerator struct {
 	Load Load
 	// FeedsEventTime is true if an operator or a sink waits for the source's watermarks, and so for its discoveries.
 	FeedsEventTime bool
+	// DiscardLabel is as in settings.Settings.
+	DiscardLabel string
 	// Reload names the tables whose rows the source must all deliver again before it is loaded.
 	Reload []string
 	// FormerLineages has the last attempt of each other lineage that has used the job's directory.

@@ -24,9 +24,13 @@ func (f *facts) stalls() []rest.Finding {
 		if _, slow := f.findBottleneck(); s.Source == "" || slow && unread {
 			continue // The rule for the throughput names the slow operator.
 		}
+		holder := f.holder(s.Source, s.Split)
+		if s.Folder != "" {
+			holder = fmt.Sprintf("folder %s of %s", quote(s.Folder), holder)
+		}
 		x := rest.Finding{
 			Level: rest.LevelWarning, Rule: "event-time-held", Operator: s.Source,
-			Summary: effect + ": event time is held by " + f.holder(s.Source, s.Split),
+			Summary: effect + ": event time is held by " + holder,
 			Advice:  fmt.Sprintf("No window or event timer of %s has fired for %s: %s.", f.name(s.Operator), f.age(s.Since.UnixMilli()), plain(s.Cause)),
 		}
 		if !slices.ContainsFunc(all, func(o rest.Finding) bool { return o.Summary == x.Summary }) {

@@ -95,6 +95,8 @@ func TestCausesPrecedeTheirEffects(t *testing.T) {
 	f.wantHealth("event-time-held", "No output: event time is held by split `a.log` of `clicks`")
 	f.job.Stalls[0].Split = "clicks-2"
 	f.wantHealth("event-time-held", "No output: event time is held by partition 2 of `clicks`")
+	f.job.Stalls[0].Split, f.job.Stalls[0].Folder = "", "/data/in"
+	f.wantHealth("event-time-held", "No output: event time is held by folder `/data/in` of `clicks`")
 	f.checkpoint(7, errors.New("timeout"))
 	f.checkpoint(8, errors.New("timeout"))
 	f.wantHealth("checkpoints-failing", "Checkpoints are failing: the last 2 have failed")

@@ -30,6 +30,7 @@ type enumerator struct {
 	frontier    *frontier.Frontier
 	// feedsEventTime is jobcontext.Values.FeedsEventTime.
 	feedsEventTime bool
+	discardLabel   string
 	readers        []Link // by subtask
 	factory        stage.SourceFactory
 	restored       []byte
@@ -140,6 +141,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		v.SourceStart = e.sourceStart
 		v.Load = e.load
 		v.FeedsEventTime = e.feedsEventTime
+		v.DiscardLabel = e.discardLabel
 		v.Reload = e.reload
 		v.StartTime = e.startTime
 		v.StartPosition = &e.startPosition

@@ -135,6 +135,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
 			m.enumerators[n.ID].attempt = m.attempt
 			m.enumerators[n.ID].feedsEventTime = neededOrigins[n]
+			m.enumerators[n.ID].discardLabel = m.cfg.Graph.DiscardLabel
 			m.enumerators[n.ID].options = m.cfg.Checkpoint
 			m.enumerators[n.ID].checkpoint = func() { m.requestCheckpoint(m.enumerators[n.ID]) }
 			if s.TracksSplits {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 )
 
 // Metrics holds the metrics of one operator in one subtask. The stage updates them once per batch,
@@ -56,6 +57,8 @@ type SlowestSplit struct {
 	AwaitsRedelivery bool
 	// AwaitsInput is true if the subtask has no split, and holds event time until the next one.
 	AwaitsInput bool
+	// Folder is zero unless the subtask has no split, and its source watches a folder.
+	Folder frontier.Folder `json:",omitzero"`
 }
 
 // Successor returns the metrics for a task that replaces this one. The counters and histograms

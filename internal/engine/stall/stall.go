@@ -43,6 +43,8 @@ type Stall struct {
 	// Source is the time origin that holds event time, and Split is the responsible split, if there is one. Both are empty if
 	// the watermarks are only queued behind a slow operator.
 	Source, Split string
+	// Folder is the folder that the source watches, if no split is responsible.
+	Folder string
 }
 
 type eventTimeProgress struct {
@@ -129,13 +131,16 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	}
 	h := slices.MinFunc(holders, func(a, b holder) int { return cmp.Compare(a.Watermark, b.Watermark) })
 	source := fmt.Sprintf("%s %q (%s)", h.source.Role, h.source.ID, h.source.Site)
-	s := Stall{Source: h.source.ID}
+	s := Stall{Source: h.source.ID, Folder: h.Folder.Name}
 	switch {
 	case h.source.EventTime == graph.HoldsUntilEnd:
 	case h.source.EventTime == graph.HoldsForever:
 		s.Cause = source + " has no watermark strategy; give it watermark.Bounded, or watermark.NoEventTime if it takes no part in event time"
 	case h.AwaitsRedelivery:
 		s.Cause = source + " waits for its queue to repeat the messages of the previous run (RedeliveryDelay); this ends by itself"
+	case h.Folder.GrowingFile != "" && h.Watermark <= watermark:
+		s.Cause = fmt.Sprintf("%s waits until the file %q has not changed for the time of file.QuietFor; rotate the file, or exclude it with file.Ignore",
+			source, h.Folder.GrowingFile)
 	case h.AwaitsDiscovery:
 		s.Cause = source + " waits for a discovery of new splits to finish; check that discovery succeeds and that its interval is short"
 	case h.Watermark > watermark:
@@ -145,6 +150,8 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		s.Cause = fmt.Sprintf("subtask %d of %s has %s, and has had records that are ahead of the clock by more than MaxAhead, "+
 			"which wait until the clock gets there; check their timestamps, or raise MaxAhead in the watermark strategy; "+
 			"if its input is quiet, add Idle or FollowWallClock", h.subtask, source, describeWatermark(h.Watermark))
+	case h.AwaitsInput && s.Folder != "":
+		s.Cause = fmt.Sprintf("%s waits for the next file in %s; add Idle or FollowWallClock to the watermark strategy to limit that", source, s.Folder)
 	case h.AwaitsInput:
 		s.Cause = source + " has nothing to read, and waits for its next file or partition; add Idle or FollowWallClock to the watermark strategy to limit that"
 	case h.source.ReplacesEventTime() && h.ID == "":

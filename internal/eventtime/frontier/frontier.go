@@ -95,6 +95,7 @@ type Frontier struct {
 	// hold and holdComplete are the arguments of Order.Hold. sending is that of Order.Assign during the call, or none.
 	hold, sending int64
 	holdComplete  bool
+	folder        Folder
 	// idleSince is zero unless all subtasks are idle. discoveredAt is the beginning of
 	// the last finished round.
 	idleSince, discoveredAt time.Time

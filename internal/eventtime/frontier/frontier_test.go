@@ -83,7 +83,7 @@ func TestSourceThatDoesNotDiscoverIsNotHeld(t *testing.T) {
 
 func TestOrderReleasesEventTimeWhileSplitsAreInFlight(t *testing.T) {
 	f := discovering(2)
-	o := OrderOf(WithOrder(NewContext(t.Context(), f), nil))
+	o := OrderOf(WithOrder(NewContext(t.Context(), f), Order{}))
 	assign := func(subtask int, first int64) (seq int64) {
 		_ = o.Assign(first, func() error {
 			seq = f.Send(subtask, true)

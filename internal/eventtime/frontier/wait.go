@@ -89,6 +89,8 @@ type Progress struct {
 	Assigned, Quiet bool
 	// Relieved is true if another subtask is reading, or was the last one to read.
 	Relieved bool
+	// Folder is zero unless the source watches a folder.
+	Folder Folder `json:",omitzero"`
 	// Started is true once the enumerator has started. No event time is released before that.
 	Started bool
 }
@@ -103,7 +105,7 @@ func (f *Frontier) Progress(subtask int) Progress {
 }
 
 func (f *Frontier) progressLocked() Progress {
-	p := Progress{Reached: f.reached, Floor: none, Started: f.started, Quiet: !f.idleSince.IsZero() && !f.inFlight()}
+	p := Progress{Reached: f.reached, Floor: none, Folder: f.folder, Started: f.started, Quiet: !f.idleSince.IsZero() && !f.inFlight()}
 	for _, m := range f.members {
 		p.Floor = max(p.Floor, m.Floor)
 		p.Assigned = p.Assigned || m.left || m.Wait == NotWaiting

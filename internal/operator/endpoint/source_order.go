@@ -2,35 +2,34 @@ package endpoint
 
 import (
 	"context"
-	"reflect"
-	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // NewEnumerator implements stage.SourceFactory. If the source makes watermarks, the enumerator's context has a
 // frontier.Order.
 func (s *Source) NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error) {
-	strategy := newTracker(s.strategy).Strategy()
 	if ctx := c.Context(); s.strategy.Generates() && !c.Config().Batch {
-		explain := sync.OnceFunc(func() {
-			c.Logger().Info("event time waits until all files are assigned, because a wrapper of the source changes the type " +
-				"of their records; that takes less memory if the file's format or a later operator converts them")
-		})
-		c = orderingContext{c, frontier.WithOrder(ctx, func(records any, times []int64) int64 {
-			if reflect.TypeOf(records).Elem().Elem() != s.records.Reflect {
-				explain()
-				return watermark.None
-			}
-			return s.firstWatermark(strategy, records, times)
-		})}
+		c = orderingContext{c, frontier.WithOrder(ctx, s.order(jobcontext.From(ctx).ForEnumerator))}
 	}
 	return s.splitSource.NewEnumerator(c, restored)
+}
+
+func (s *Source) order(job jobcontext.ForEnumerator) frontier.Order {
+	strategy := newTracker(s.strategy).Strategy()
+	o := frontier.Order{Records: s.records.Reflect, Strategy: strategy.Identity}
+	if job.DiscardLabel != "" {
+		o.Strategy += " " + job.DiscardLabel
+	}
+	if job.FeedsEventTime {
+		o.First = func(records any, times []int64) int64 { return s.firstWatermark(strategy, records, times) }
+	}
+	return o
 }
 
 // firstWatermark implements frontier.Order.First.

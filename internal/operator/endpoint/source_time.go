@@ -110,8 +110,9 @@ func (s *sharedTime) sourceTime() (wm int64, awaitsDiscovery, idle bool) {
 // publishWait stores in the metrics why a subtask without an active split holds event time. It stores nothing while
 // another subtask reads, because the slowest split of that subtask is the better explanation.
 func (s *sharedTime) publishWait(awaitsDiscovery, idle bool) {
-	holds := !idle && s.ctx.Frontier.Progress(s.ctx.Subtask).Quiet
-	wait := stage.SlowestSplit{Watermark: s.emitted, AwaitsDiscovery: awaitsDiscovery, AwaitsInput: !awaitsDiscovery}
+	p := s.ctx.Frontier.Progress(s.ctx.Subtask)
+	holds := !idle && p.Quiet
+	wait := stage.SlowestSplit{Watermark: s.emitted, AwaitsDiscovery: awaitsDiscovery, AwaitsInput: !awaitsDiscovery, Folder: p.Folder}
 	publishSlowest(s.ctx.Metrics, wait, holds)
 }
 
