@@ -41,10 +41,10 @@ func (s *fieldSet) conversion(stored accschema.Schema) (conv entry.Conversion, e
 	if c.sizes, err = partSizes(parts); err != nil {
 		return conv, err
 	}
-	same, added := len(parts) == len(s.members), []string(nil)
+	same := len(parts) == len(s.members)
 	for i, m := range c.members {
 		if c.sources[i] < 0 {
-			conv.Notes, added = append(conv.Notes, change.Incomplete.Notef("aggregate %s is new and starts empty", m.name)), append(added, lastName(m.name))
+			conv.Notes = append(conv.Notes, change.Incomplete.Notef("aggregate %s is new and starts empty", m.name))
 		} else if c.conversions[i], err = m.from(parts[c.sources[i]]); err != nil {
 			return entry.Conversion{}, fmt.Errorf("aggregate %s: %w; under another field name, the aggregate would start empty", m.name, err)
 		}
@@ -53,14 +53,30 @@ func (s *fieldSet) conversion(stored accschema.Schema) (conv entry.Conversion, e
 	}
 	for i, p := range parts {
 		if !slices.Contains(c.sources, i) {
-			conv.Notes = append(conv.Notes, change.Warning.Notef("aggregate %s is dropped; if it was renamed, give the new field the tag `%s`",
-				p.Name, schema.AliasTag(lastName(p.Name), added)))
+			conv.Notes = append(conv.Notes, change.Dropped("aggregate "+p.Name, c.renameTag(p)))
 		}
 	}
 	if !same {
 		conv.Append = c.append
 	}
 	return conv, nil
+}
+
+// renameTag returns the tag that keeps a dropped part, or "" if no new member could continue it.
+func (c *fieldConversion) renameTag(dropped accschema.Schema) string {
+	var names []string
+	for i, m := range c.members {
+		if c.sources[i] >= 0 {
+			continue
+		}
+		if _, err := m.from(dropped); err == nil {
+			names = append(names, lastName(m.name))
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return schema.AliasTag(lastName(dropped.Name), names)
 }
 
 func lastName(path string) string { return path[strings.LastIndexByte(path, '.')+1:] }

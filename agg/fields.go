@@ -94,8 +94,9 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 // one aggregate returns an error for a record, others may already have added that record.
 //
 // A restore matches the aggregates by the names of their fields. A new aggregate starts empty, and a
-// removed one is dropped, both with a warning. Give a renamed field the tag avro:"New,alias=Old". A
-// field that has another aggregator is refused.
+// removed one is dropped, both with a warning. If the two have the same aggregator, the restore is
+// refused unless it has --allow-non-restored-state: give a renamed field the tag avro:"New,alias=Old".
+// A field that has another aggregator is refused.
 func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	a := &fieldsAggregator[In, R]{}
 	parts := make([]*fieldPart, len(fields))

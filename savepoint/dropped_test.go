@@ -39,6 +39,35 @@ func TestEditWarnsAboutADroppedField(t *testing.T) {
 	}
 }
 
+func TestEditRefusesARenamedField(t *testing.T) {
+	type (
+		before struct{ Count, Sum int64 }
+		after  struct{ Count, Total int64 }
+	)
+	dir, w := t.TempDir(), savepoint.New("job", 1)
+	filled := savepoint.Bootstrap(w, "op", declareValue[before], func(keys *savepoint.Keys[string], v state.Value[before]) error {
+		keys.Select("a")
+		return v.Set(before{1, 92})
+	})
+	written := w.Write(t.Context(), dir)
+	s, err := savepoint.Open(t.Context(), dir)
+	if err := errors.Join(filled, written, err); err != nil {
+		t.Fatal(err)
+	}
+	edit := func(opts ...state.Option) error {
+		w := savepoint.From(s)
+		declare := func(r *state.Registry) state.Value[after] { return state.ValueIn[after](r, "v", opts...) }
+		err := savepoint.Edit(w, "op", declare, func(string, state.Value[after]) error { return nil })
+		return errors.Join(err, w.Write(t.Context(), t.TempDir()))
+	}
+	if err := edit(); err == nil || !strings.Contains(err.Error(), "alias=Sum") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if err := edit(state.Migrate(func(old before) (after, error) { return after{Count: old.Count}, nil })); err != nil {
+		t.Error(err)
+	}
+}
+
 func declareJSON[T any](r *state.Registry) state.Value[T] {
 	return state.ValueIn[T](r, "v", state.Codec(codec.JSON[T]()))
 }

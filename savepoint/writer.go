@@ -339,7 +339,7 @@ func deletePartial(ctx context.Context, blobs storage.Blobs, dir string, m *snap
 
 // operator writes the state of an operator, one subtask at a time.
 func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, p *plannedOperator, m *snapshot.Metadata) error {
-	if err := change.Refusal(p.notes); err != nil {
+	if err := errors.Join(change.Refusal(p.notes), change.RenameRefusal(p.notes, "convert the values with state.Migrate")); err != nil {
 		return err
 	}
 	editsTable := strings.HasPrefix(p.op.Kind, "table") && (p.write != nil || len(p.dropped) > 0)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/codec"
 )
 
 // evolve stores values as Old in every kind of state that has values, restores
@@ -315,6 +317,11 @@ func (extremes3) Add(a *accV3, v int64) error    { return nil }
 func (extremes3) Merge(a, b *accV3) error        { return nil }
 func (extremes3) Result(a *accV3) (string, bool) { return fmt.Sprint(a.Min), true }
 
+func TestTimeWithItsOwnCodecReturnsInUTC(t *testing.T) {
+	at := time.Unix(1_700_000_000, 5)
+	evolve(t, []time.Time{at.In(time.FixedZone("JST", 9*60*60))}, []time.Time{at.UTC()}, Codec(codec.Time()))
+}
+
 // Formats that differ only in names have the same bytes.
 func TestEvolutionOfNamesAlone(t *testing.T) {
 	type v1 struct {
@@ -341,6 +348,6 @@ func TestNotes(t *testing.T) {
 	ValueIn[v2](now, "s")
 	equals(t, "notes", Notes("op", now.Fields(), old.core().KeyedStates()), []string{
 		`operator "op": state "s": field NUMBER is new`,
-		`operator "op": state "s": field Number is dropped; if it was renamed, give the new field the tag ` + "`avro:\"NUMBER,alias=Number\"`",
+		`operator "op": state "s": field Number is dropped, and another is new; if it was renamed, give the new field the tag ` + "`avro:\"NUMBER,alias=Number\"`",
 	})
 }

@@ -30,6 +30,9 @@ func (s *WriteAheadSink[T]) publish(ctx context.Context, committer connector.Com
 	if err == nil {
 		decoder, err = codec.Resolve(bind(ctx, s.records), format)
 	}
+	if err == nil {
+		err = change.RefuseRenames(decoder)
+	}
 	if err != nil {
 		return connector.Fatal(fmt.Errorf("the sink's codec cannot read the records in the write-ahead log: %w; %s", err, remedy))
 	}

@@ -139,6 +139,9 @@ func decodeStored[V any](c codec.Codec[V], schema string, data []byte) (v V, err
 		if c, err = codec.Resolve(c, stored); err != nil {
 			return v, connector.Fatal(fmt.Errorf("%w; give the source a codec from codec.Migrate, or restore with the old type", err))
 		}
+		if err := change.RefuseRenames(c); err != nil {
+			return v, connector.Fatal(err)
+		}
 	}
 	return c.Decode(data)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/segmentlog"
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -36,6 +37,9 @@ type Batch[T any] struct {
 func (b *Batch[T]) Records(ctx context.Context, fn func(record T, eventTime int64) error) error {
 	const remedy = "run the previous version of the job until it has published the log, and suspend it"
 	decoder, err := codec.Resolve(b.codec, b.Format)
+	if err == nil {
+		err = change.RefuseRenames(decoder)
+	}
 	if err != nil {
 		return connector.Fatal(fmt.Errorf("the sink's codec cannot read the records in the write-ahead log: %w; %s", err, remedy))
 	}

@@ -28,6 +28,9 @@ const (
 	Caution
 	// Warning reports that stored values are dropped or may be misread.
 	Warning
+	// Renamed reports that the values of a field are dropped while its struct gains a similar field. Nothing shows
+	// whether the user means that, so a restore fails unless it may drop state. It is then a Warning.
+	Renamed
 	// Refused reports that stored values would change. The restore must fail.
 	Refused
 )
@@ -58,7 +61,7 @@ func (n Note) String() string {
 		return IncompleteLabel + n.Text
 	case Caution:
 		return WarningLabel + n.Text + cautionSuffix
-	case Warning:
+	case Warning, Renamed:
 		return WarningLabel + n.Text
 	}
 	return n.Text
@@ -89,6 +92,33 @@ func Refusal(notes []Note) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// RenameRefusal returns the notes of the kind Renamed as an error, or nil. otherwise is the remedy for fields that
+// are unrelated.
+func RenameRefusal(notes []Note, otherwise string) error {
+	var errs []error
+	for _, n := range notes {
+		if n.Kind == Renamed {
+			errs = append(errs, fmt.Errorf("%s; otherwise %s", n.Text, otherwise))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// RefuseRenames is RenameRefusal for a codec that codec.Resolve has returned. It is for the state of connectors, which
+// do not know whether the restore may drop state.
+func RefuseRenames(resolved any) error {
+	return RenameRefusal(NotesOf(resolved), "convert the values with codec.Migrate")
+}
+
+// Dropped returns the note of a stored field or aggregate that the job lacks. subject names it. tag is the tag
+// with which a new field would keep the values, or empty if no new field may be the dropped one.
+func Dropped(subject, tag string) Note {
+	if tag == "" {
+		return Warning.Notef("%s is dropped", subject)
+	}
+	return Renamed.Notef("%s is dropped, and another is new; if it was renamed, give the new field the tag `%s`", subject, tag)
 }
 
 // NotesOf returns the notes of a codec that codec.Resolve has returned.

@@ -238,15 +238,11 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 	sources, dropped := match(w, r)
 	if len(dropped) == len(w.Fields) && len(w.Fields) > 0 && len(r.Fields) > 0 {
 		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has no field that matches a stored field (%s): add the stored name as an alias, as in `%s`",
-			describePath(path), strings.Join(dropped, ", "), c.renameTag(w, dropped[0], []string{r.Fields[0].Name})))
+			describePath(path), strings.Join(dropped, ", "), c.tag(w, dropped[0], []string{r.Fields[0].Name})))
 		return nil
 	}
 	fields := make([]step, len(r.Fields))
-	var added []string
 	for i := range r.Fields {
-		if !sources[i].known() {
-			added = append(added, r.Fields[i].Name)
-		}
 		var part []byte
 		if fresh != nil {
 			part, fresh, _ = cut(c.to, r.Fields[i].Type, fresh) // The wanted encoding has written it.
@@ -255,7 +251,7 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 	}
 	for _, d := range dropped {
 		c.dropped, c.changed = append(c.dropped, join(path, d)), append(c.changed, join(path, d))
-		c.notes = append(c.notes, droppedNote(join(path, d), c.renameTag(w, d, added)))
+		c.notes = append(c.notes, droppedNote(join(path, d), c.renameTag(w, r, d)))
 	}
 	if slices.ContainsFunc(fields, func(s step) bool { return s == nil }) {
 		return nil
@@ -280,7 +276,7 @@ func (c *compiler) field(w *Node, f *Field, from source, path string, fresh []by
 		step := c.value(w, f.Type, path, fresh)
 		// The stored fields outside the embedded struct are not dropped.
 		inner := slices.DeleteFunc(c.notes[len(notes):], func(n change.Note) bool {
-			return slices.ContainsFunc(w.Fields, func(f Field) bool { return strings.HasPrefix(n.Text, droppedText(join(path, f.Name))) })
+			return slices.ContainsFunc(w.Fields, func(f Field) bool { return strings.HasPrefix(n.Text, droppedNote(join(path, f.Name), "").Text) })
 		})
 		c.notes, c.Difference = append(notes, inner...), before
 		return step

@@ -58,7 +58,7 @@ func AppendJSONNotes(notes []change.Note, c JSONChange) []change.Note {
 		notes = append(notes, change.NewField.Notef("field %s is new", path))
 	}
 	for _, path := range missingMembers(c.Stored, wanted) {
-		notes = append(notes, droppedNote(path, jsonTag(path[strings.LastIndexByte(path, '.')+1:])))
+		notes = append(notes, droppedNote(path, memberTag(c.Stored, wanted, path)))
 	}
 	for _, member := range c.Stored {
 		path, was, _ := strings.Cut(member, ",")

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/change"
@@ -115,18 +114,8 @@ func (n *Node) indexOf(name string) int {
 	return -1
 }
 
-func droppedText(path string) string { return "field " + path + " is dropped" }
-
-func droppedNote(path, tag string) change.Note {
-	return change.Warning.Notef("%s; if it was renamed, give the new field the tag `%s`", droppedText(path), tag)
-}
-
-func (c *compiler) renameTag(stored *Node, dropped string, added []string) string {
-	if c.json {
-		return jsonTag(cmp.Or(stored.field(dropped).jsonName, dropped))
-	}
-	return AliasTag(dropped, added)
-}
+// droppedNote is change.Dropped for a field.
+func droppedNote(path, tag string) change.Note { return change.Dropped("field "+path, tag) }
 
 // AliasTag returns the tag that keeps the values of a dropped field in a renamed field. The tag names
 // the only added field, or the added field whose name differs only in case.

@@ -70,8 +70,11 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 	}
 	c.refuse(checkOperators(r, g))
 	c.refuse(checkLookups(r, g, o.RestoreOptions))
+	c.refuse(refuseRenames(r, g, o.RestoreOptions))
 	for _, n := range slices.Concat(restoreNotes(r, g, m), jsonFormNotes(r, g), tableNotes(r, g)) {
-		c.Notes = append(c.Notes, n.String())
+		if isRefused := n.Kind == change.Renamed && !o.AllowNonRestoredState; !isRefused {
+			c.Notes = append(c.Notes, n.String())
+		}
 	}
 	plan, err := o.stages(g, m)
 	if err != nil {

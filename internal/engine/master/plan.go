@@ -80,7 +80,8 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	}
 	r, err := worker.NewRestored(from, g, o.RestoreOptions)
 	if r != nil {
-		err = errors.Join(err, checkOperators(r, g), checkLookups(r, g, o.RestoreOptions), adoptMaxParallelism(r, plan, o.MaxParallelism))
+		err = errors.Join(err, checkOperators(r, g), checkLookups(r, g, o.RestoreOptions), refuseRenames(r, g, o.RestoreOptions),
+			adoptMaxParallelism(r, plan, o.MaxParallelism))
 	}
 	if err != nil {
 		return nil, nil, recovery.AsFatal(err)
@@ -97,7 +98,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	}
 	for _, note := range restoreNotes(r, g, from) {
 		switch note.Kind {
-		case change.Warning:
+		case change.Warning, change.Renamed:
 			log.Warn(change.WarningMessage, "snapshot", from.ID, "note", note.Text)
 		case change.Caution:
 			log.Warn("state is converted", "snapshot", from.ID, "note", note.Text)
@@ -171,9 +172,9 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 		switch {
 		case !ok:
 		case r.Table(n.ID).Recomputed:
-			notes = append(notes, withoutIncomplete(c.RestoreNotes(r.Operator(n.ID)))...)
+			notes = append(notes, withoutIncomplete(operatorNotes(r, n, c))...)
 		case r.Operator(n.ID) != nil:
-			notes = append(notes, c.RestoreNotes(r.Operator(n.ID))...)
+			notes = append(notes, operatorNotes(r, n, c)...)
 		case missesRecords(n, m) && len(n.TableInputs()) > 0:
 			notes = append(notes, change.Info.Notef("operator %q is not in the snapshot: it receives all rows of its tables", n.ID))
 		case missesRecords(n, m):

@@ -108,10 +108,12 @@ func typeChanges() map[string][]change {
 			Shop string
 			Unit string `avro:"Unit,default=EUR"`
 		}
-		floatSum struct{ Sum float32 }
-		onlySum  struct{ Sum int32 }
+		Embedded  renamed
+		embedding struct{ Embedded }
+		floatSum  struct{ Sum float32 }
+		onlySum   struct{ Sum int32 }
 	)
-	const two, alias, jsonTag = "a1 | a2", `avro:\"Total,alias=Sum\"`, `json:\"Sum\"`
+	const two, alias, jsonTag = "a1 | a2", "`avro:\"Total,alias=Sum\"`", `json:"Sum"`
 	return map[string][]change{
 		"A field is added to the state of a function": {{value[sale](), value[withTip](), two, "{a 1 0}@2", ""}},
 		"A field is added to stored records or an accumulator": {
@@ -119,15 +121,21 @@ func typeChanges() map[string][]change {
 			{ranked[sale], ranked[withHours], two + " w99", "[{a 1 map[]} {a 2 map[]}]@99", from(100)},
 			{reduced[sale], reduced[withHours], two, "{a 1 map[]}@2", never},
 		},
-		"A field is removed, or renamed without a tag": {
-			{value[sale](), value[renamed](), two, "{a 0}@2", alias},
-			{unionList[sale](), unionList[renamed](), two, "{a 0}@2", alias},
-			{value[sale](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
-			{value[withHours](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
+		"A struct loses a field and gains one of a similar type, such as another number": {
+			refused(value[sale](), value[renamed](), alias+"; otherwise pass --allow-non-restored-state"),
+			refused(unionList[sale](), unionList[renamed](), alias),
+			refused(value[sale](), value[renamedJSON](), jsonTag),
+			refused(value[withHours](), value[renamedJSON](), jsonTag),
+			refused(inJSON[withHours](), value[renamedJSON](), jsonTag),
+			refused(inJSON[withHours](), inJSON[renamedJSON](), jsonTag),
+			refused(value[sale](), value[embedding](), "field Sum is dropped"),
+		},
+		"A field is removed": {
+			{value[withTip](), value[withHours](), two, "{a 1 map[]}@2", "field Tip is dropped"},
+			{inJSON[withTip](), inJSON[withHours](), two, "{a 1 map[]}@2", "field Tip is dropped"},
 			{unionList[withHours](), unionList[sale](), two, "{a 1}@2", "field ByHour is dropped"},
 			{value[withHours](), value[omitted](), two, "{a 1 map[]}@2", "field ByHour is dropped"},
 			{inJSON[withHours](), value[omitted](), two, "{a 1 map[]}@2", "field ByHour is dropped"},
-			{inJSON[withHours](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
 			{ranked[withTip], ranked[sale], "a1 | w99", "[{a 1}]@99", "field Tip is dropped"},
 			{ranked[withHours], ranked[sale], "a1 | w99", "[{a 1}]@99", "field ByHour is dropped"},
 		},
@@ -135,6 +143,7 @@ func typeChanges() map[string][]change {
 			{value[sale](), value[aliased](), two, "{a 1}@2", ""},
 			{value[sale](), value[taggedJSON](), two, "{a 1 map[]}@2", ""},
 			{value[withHours](), value[taggedJSON](), two, "{a 1 map[]}@2", ""},
+			{inJSON[withHours](), inJSON[taggedJSON](), two, "{a 1 map[]}@2", ""},
 		},
 		"Fields are reordered, or a type is renamed": {{ranked[sale], ranked[reordered], "a3 b1 | a2 w99", "[{1 b} {2 a}]@99", ""}},
 		"A field gets a wider type": {
@@ -178,6 +187,7 @@ func aggregateChanges() map[string][]change {
 		Total int64 `avro:"Total,alias=Sum"`
 	}
 	total := agg.Fields(agg.Into(func(t *totals) *int64 { return &t.Total }, agg.Sum(event.value)))
+	untagged := agg.Fields(agg.Into(func(t *struct{ Total int64 }) *int64 { return &t.Total }, agg.Sum(event.value)))
 	maximum := agg.Fields(agg.Into(func(s *stats) *int64 { return &s.Sum }, agg.Max(event.value)))
 	one := agg.Fields(count)
 	all := agg.Fields(count, sum, best(1))
@@ -198,7 +208,11 @@ func aggregateChanges() map[string][]change {
 			{windows(window.Count(2), one), windows(window.Count(2), all), "a5 | a2", "{2 2 [a2]}@2", "windows that begin after the restore"},
 			{running(one, ttl), running(all, ttl), "a5 | a2", "{2 2 [a2]}@2", never},
 		},
-		"An aggregate is removed from `agg.Fields`":     {{running(all), running(agg.Fields(sum)), "a5 | a2", "{0 7 []}@2", "aggregate Best is dropped"}},
+		"An aggregate is removed from `agg.Fields`": {{running(all), running(agg.Fields(sum)), "a5 | a2", "{0 7 []}@2", "aggregate Best is dropped"}},
+		"`agg.Fields` loses an aggregate and gains one with the same aggregator": {
+			refused(running(agg.Fields(sum)), running(untagged), `avro:"Total,alias=Sum"`),
+			refused(windows(tumbling, agg.Fields(sum)), windows(tumbling, untagged), "aggregate Sum is dropped"),
+		},
 		"A field of `agg.Fields` is renamed with a tag": {{running(agg.Fields(sum)), running(total), "a5 | a2", "{7}@2", ""}},
 		"`agg.Filter` is added or removed, or its condition changes": {
 			{running(agg.Sum(event.value)), sumAbove(3), "a2 | a5 a1", "7@1 7@5", ""},

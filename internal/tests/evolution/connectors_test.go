@@ -16,6 +16,9 @@ func (original) SplitID() string  { return "split" }
 func (reordered) SplitID() string { return "split" }
 func (added) SplitID() string     { return "split" }
 func (removed) SplitID() string   { return "split" }
+func (replaced) SplitID() string  { return "split" }
+func (retitled) SplitID() string  { return "split" }
+func (aliased) SplitID() string   { return "split" }
 
 var errCommit = errors.New("the destination refuses the commit")
 

@@ -26,9 +26,15 @@ type (
 	reordered struct{ Tax, Refunds, Cents int64 }
 	added     struct{ Tax, Tip, Cents, Refunds int64 }
 	removed   struct{ Cents, Refunds int64 }
+	replaced  struct{ Tip, Cents, Refunds int64 }
+	retitled  struct{ Duty, Cents, Refunds int64 }
+	aliased   struct {
+		Duty           int64 `avro:"Duty,alias=Tax"`
+		Cents, Refunds int64
+	}
 )
 
-var amounts = map[string]int64{"Tax": 70, "Cents": 5000, "Refunds": 1}
+var amounts = map[string]int64{"Tax": 70, "Duty": 70, "Cents": 5000, "Refunds": 1}
 
 // sale returns record n. Record 1 is stored in the snapshot, and record 0 follows the restore.
 func sale[T any](n int64) (v T) {

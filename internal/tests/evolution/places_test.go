@@ -14,9 +14,11 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -72,6 +74,51 @@ func TestChangedFields(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestRenamedField(t *testing.T) {
+	untagged, tagged, unrelated := places[retitled](), places[aliased](), places[replaced]()
+	for name, old := range places[original]() {
+		if old.refusal != "" {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := old.store(t)
+			expect.Error(t, (&run{t: t, restored: true}).finish(o, untagged[name].declare), "Tax is dropped", `avro:"Duty,alias=Tax"`)
+
+			r := &run{t: t, restored: true}
+			expect.NoError(t, r.finish(o, tagged[name].declare))
+			if r.seen != old.seen || droppedTax.Match(r.log.Bytes()) {
+				t.Errorf("with the tag, the job showed the stored record %d times, want %d:\n%s", r.seen, old.seen, &r.log)
+			}
+
+			if _, isConnector := connectorPlaces[original]()[name]; isConnector {
+				return
+			}
+			r = &run{t: t, restored: true}
+			o.AllowNonRestoredState = true
+			expect.NoError(t, r.finish(o, unrelated[name].declare))
+			if r.seen != old.seen || !droppedTax.Match(r.log.Bytes()) {
+				t.Errorf("with the flag, the job showed the stored record %d times, want %d and a warning:\n%s", r.seen, old.seen, &r.log)
+			}
+		})
+	}
+}
+
+func TestReplacedFieldInAWriteAheadLogIsMigrated(t *testing.T) {
+	o := places[original]()["write-ahead log"].store(t)
+	migrating, err := codec.Migrate(nil, nil, func(old original) (replaced, error) { return replaced{Cents: old.Cents, Refunds: old.Refunds}, nil })
+	expect.NoError(t, err)
+	r := &run{t: t, restored: true}
+	expect.NoError(t, r.finish(o, func(r *run) {
+		stream.To(stream.Map(r.in, sale[replaced]), "op", writeahead.Idempotent(migrating, func(ctx context.Context, b *writeahead.Batch[replaced]) error {
+			return b.Records(ctx, func(v replaced, _ int64) error { return commit(r, v) })
+		}))
+	}))
+	if r.seen != 1 {
+		t.Errorf("the job showed the stored record %d times, want 1", r.seen)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -85,6 +86,31 @@ func TestRenamedFieldWithItsJSONName(t *testing.T) {
 		r.to(table.Map(oneRow(r, j, renamedProduct{}), func(_ int64, p renamedProduct) item { return item{N: p.Cents} }), "out")
 	})
 	r.wantRevenue(1, 500, "out")
+}
+
+func TestRenamedFieldIsRefusedOnlyInRowsThatAreNotComputed(t *testing.T) {
+	t.Parallel()
+	type (
+		before struct{ ID, Total int64 }
+		after  struct{ ID, Balance int64 }
+	)
+	r := &rollout{t: t, dir: t.TempDir()}
+	r.deploy(release{}, func(j *stream.Job) {
+		derived := table.GroupBy(table.Map(oneRow(r, j, before{1, 5}), func(_ int64, b before) before { return b }), "all",
+			func(b before) int64 { return b.ID }, agg.Collect(func(b before) before { return b }))
+		r.to(table.Map(derived, func(_ int64, all []before) item { return item{N: all[0].Total} }), "out")
+	})
+	err := r.try(release{}, func(j *stream.Job) {
+		derived := table.GroupBy(oneRow(r, j, after{}), "all", func(a after) int64 { return a.ID }, agg.Collect(func(a after) after { return a }))
+		r.to(table.Map(derived, func(_ int64, all []after) item { return item{N: all[0].Balance} }), "out")
+	})
+	expect.Error(t, err, `operator "rows"`, "field Total is dropped")
+	r.deploy(release{}, func(j *stream.Job) {
+		derived := table.GroupBy(table.Map(oneRow(r, j, before{}), func(_ int64, b before) after { return after{b.ID, 2 * b.Total} }), "all",
+			func(a after) int64 { return a.ID }, agg.Collect(func(a after) after { return a }))
+		r.to(table.Map(derived, func(_ int64, all []after) item { return item{N: all[0].Balance} }), "out")
+	})
+	r.wantRevenue(1, 10, "out")
 }
 
 // The first run stores the rows of its outputs without the names of their zones, as d5441e0d does.
