@@ -247,7 +247,7 @@ type Unkeyed struct {
 	// Downtimes is empty unless the subtask has state with a time to live, and had yet to catch up after a restore.
 	Downtimes Downtimes `json:"downtimes,omitempty"`
 	// ReadUntil is the time of the wall clock up to which Dedupe had received all that was written to its sources. It is
-	// nil for other operators, and in snapshots up to 3930768c.
+	// nil for other operators, and in snapshots up to 0e1bc81a.
 	ReadUntil *int64 `json:"read_until,omitempty"`
 	// Published is nil unless the operator is a sink.
 	Published *Published `json:"published,omitempty"`
