@@ -42,12 +42,14 @@ func (l *lockstep) Read(into *splitreader.Batch[int64], _ int) error {
 	return err
 }
 
-// The times in the file decrease, so any watermark before its end makes records late. The directory is watched and no
-// periodic watermark is due, so only the prompt watermark after the file can close the windows.
+// After the first record, the times in the file decrease, so any watermark before its end makes records late. The
+// directory is watched and no periodic watermark is due, so only the prompt watermark after the file can close the
+// windows.
 func TestWatermarkFollowsAFileAndNotEachOfItsBatches(t *testing.T) {
 	const records = 20
 	var text strings.Builder
-	for i := range records {
+	fmt.Fprintln(&text, 1000)
+	for i := range records - 1 {
 		fmt.Fprintln(&text, 1000*(records-i))
 	}
 	dir := writeFiles(t, text.String())

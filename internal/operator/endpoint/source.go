@@ -186,12 +186,16 @@ func (o *sourceOp) Poll() (connector.Status, bool, error) {
 		o.shared.leave()
 		o.load.finish(o.Context)
 	}
-	return st, forward || o.shared.owesReport(), err
+	return st, forward, err
 }
 
 func (o *sourceOp) poll() (connector.Status, bool, error) {
 	if o.shared.awaitsEnumerator {
 		return connector.Nothing, true, nil
+	}
+	// The report precedes the next records, or their watermark would depend on the size of a batch.
+	if o.shared.owesReport() {
+		return connector.More, true, nil
 	}
 	if o.rest.Len() > 0 {
 		return o.pass(o.status)
