@@ -29,6 +29,9 @@ const notCreatedYet = math.MaxInt32
 // so records for 100 missing topics would otherwise hold up all others for 8 minutes.
 const betweenTopicWaits = time.Minute
 
+// shortTopicWait outlasts the client's cache of metadata, and the time that a new topic takes to reach all brokers.
+const shortTopicWait = 500 * time.Millisecond
+
 // target is a topic that a writer writes to.
 type target struct {
 	name string
@@ -121,7 +124,7 @@ func (ts *targets) lookUp(name string, first bool) (partitions int32, missing, e
 		ts.waitedIn = ts.batch
 	case first && ts.waitedIn != ts.batch:
 		ts.waitedIn = ts.batch
-		backoff.Sleep(ts.ctx.Context(), metadataLag) // The next call reports the end of the context.
+		backoff.Sleep(ts.ctx.Context(), shortTopicWait) // The next call reports the end of the context.
 		return ts.countPartitions(name, false)
 	}
 	return partitions, missing, err
