@@ -34,7 +34,9 @@ type hidingQueue struct {
 	*testing.T
 	dir  string
 	idle time.Duration
-	out  *collect.Sink[int]
+	// disorder is the bound of the watermark strategy.
+	disorder time.Duration
+	out      *collect.Sink[int]
 	// batch is the number of messages in one call of emit, and before runs in each acknowledgment.
 	batch  int
 	before func(ctx context.Context, first, delivery int) error
@@ -141,7 +143,7 @@ func (q *hidingQueue) run(build func(*stream.Job)) *runner.Handle {
 func (q *hidingQueue) start(f func(int) (int, error), opts ...funcsource.Option) *runner.Handle {
 	q.Helper()
 	return q.run(func(j *stream.Job) {
-		times := watermark.Monotonous(func(n int) time.Time { return time.Unix(int64(n), 0) }).Idle(q.idle)
+		times := watermark.Bounded(q.disorder, func(n int) time.Time { return time.Unix(int64(n), 0) }).Idle(q.idle)
 		in := stream.TryMap(stream.From(j, "in", funcsource.Receive(q.receive, opts...), times), f)
 		distinct := stream.Dedupe(stream.KeyBy(in, func(n int) int { return n }), "distinct", 24*time.Hour)
 		counts := stream.Aggregate(stream.KeyBy(distinct, func(int) int { return 0 }), "count", window.Tumbling(10*time.Second), agg.Count[int](),
@@ -302,7 +304,7 @@ func TestARestoredSourceWarnsOnlyIfItHasNoEventTime(t *testing.T) {
 		<-time.After(time.Minute)
 		want(q.T, "the warning after a stop", q.warned("stands still"), false)
 		want(q.T, "the error of Stop", h.Stop(q.Context()), nil)
-		q.idle *= 2
+		q.disorder = time.Second
 		q.start(taking(0))
 		q.await("the warning", func() bool {
 			return q.warned("event time stands still after the restore, because the watermark strategy has changed") && q.warned("first=[records]")

@@ -211,14 +211,17 @@ func TestIntervalJoinRefusesAnotherKind(t *testing.T) {
 
 // TestStoredRecordsAreMigrated also covers records without pointers, and records that cannot be shared.
 func TestStoredRecordsAreMigrated(t *testing.T) {
-	type plain struct{ Key, N int64 }
+	type plain struct {
+		Key int64
+		N   [1]int64 // A number could be taken for the renamed field At.
+	}
 	type listed struct{ Numbers []int64 }
 	old := streamtest.NewConnected(t, func(a, b stream.Stream[rec]) stream.Stream[string] {
-		first := stream.Map(a, func(v rec) plain { return plain{v.Key, 7} })
+		first := stream.Map(a, func(v rec) plain { return plain{v.Key, [1]int64{7}} })
 		second := stream.Map(b, func(v rec) listed { return listed{[]int64{v.At}} })
 		c := stream.Connect(stream.KeyBy(first, func(v plain) int64 { return v.Key }), stream.KeyBy(second, func(listed) int64 { return 1 }))
 		return stream.IntervalJoin(c, "join", 0, 5*ms, func(a plain, b listed) string {
-			b.Numbers[0] += a.N
+			b.Numbers[0] += a.N[0]
 			return timed("sum", b.Numbers[0])
 		})
 	}, streamtest.Timestamps(rec.time))

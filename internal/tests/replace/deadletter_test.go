@@ -25,7 +25,7 @@ func TestOneDeadLetterKeepsTheTimeForARebuild(t *testing.T) {
 					return time.Time{}
 				}
 				return at(minute)
-			}))
+			}).MaxAhead(century))
 			stream.To(passOn(stream.Filter(in, func(minute int) bool { return minute == undecodable })), "dead", dead)
 			stream.To(hourly()(stream.Filter(in, func(minute int) bool { return minute != undecodable })), "out", f.out)
 		}

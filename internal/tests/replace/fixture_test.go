@@ -131,7 +131,7 @@ func (f *fixture) build(j *stream.Job) { f.withIDs("in", "out")(j) }
 
 func (f *fixture) withIDs(source, sink string) func(*stream.Job) {
 	return func(j *stream.Job) {
-		stream.To(f.logic(f.in.Stream(j, source, watermark.Bounded(disorder, at))), sink, f.out)
+		stream.To(f.logic(f.in.Stream(j, source, watermark.Bounded(disorder, at).MaxAhead(century))), sink, f.out)
 	}
 }
 
@@ -165,3 +165,6 @@ func (f *fixture) wantHandover(minute int, opts ...runner.Option) {
 		f.t.Errorf("the stop reports %v, %v; want %v", until, err, at(minute))
 	}
 }
+
+// century lets the dates of these tests count on the virtual clock, which begins in the year 2000.
+const century = 100 * 365 * 24 * time.Hour
