@@ -59,13 +59,18 @@ func newBroadcastStates(r *worker.Restored, n *graph.Node) (states []string) {
 // newValues is newBroadcastStates for a join that stores values, or an operator that begins a table.
 func newValues(r *worker.Restored, n *graph.Node) []string {
 	switch {
-	case r.Operator(n.ID) != nil:
+	case r.Operator(n.ID) != nil, isLoadedAnew(r, n):
 	case n.StoresValues:
 		return []string{"the state with its values"}
 	case n.BeginsTable():
 		return []string{"its table"}
 	}
 	return nil
+}
+
+// isLoadedAnew reports whether n is a new table whose source delivers all its rows, as that of PostgreSQL does.
+func isLoadedAnew(r *worker.Restored, n *graph.Node) bool {
+	return n.Storage.Reloadable != "" && r.Operator(n.ID) == nil
 }
 
 // describeEmpty returns a text for each new state of a node, if its values come from a resumed source.
@@ -98,6 +103,9 @@ func resumedValueSources(r *worker.Restored, lookup *graph.Node) (names []string
 	}
 	for i := 0; i < len(upstream); i++ {
 		n := upstream[i]
+		if isLoadedAnew(r, n) {
+			continue
+		}
 		stored := r.Operator(n.ID) != nil
 		if n.Role == graph.Source && stored {
 			names = append(names, "source "+strconv.Quote(n.ID))
