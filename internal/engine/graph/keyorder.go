@@ -44,14 +44,14 @@ func (o keyOrder) useOf(n *Node, e Edge) orderUse {
 	selectsSubtask := e.Partition == Hash || e.Partition == Custom
 	switch {
 	case e.Partition == Rebalance, n.Kind == SetAsideKind, n.ignoresOrder():
-		return orderUse{}
+		return orderUse{need: orderIgnored}
 	case n.keepsLastRecord(e):
 		return orderUse{lastWins, n}
 	case n.Keyed:
 		// The results follow from the operator's state. Whether a later sink is right depends on its function.
 		return orderUse{orderUsed, n}
 	case n.Asynchronous && !n.Calls.Ordered && !selectsSubtask:
-		return orderUse{}
+		return orderUse{need: orderIgnored}
 	}
 	own := orderUse{by: n}
 	switch {

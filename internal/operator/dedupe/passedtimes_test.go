@@ -44,7 +44,7 @@ func TestKeyBehindTheWatermarkStaysUntilThatHasMoved(t *testing.T) {
 func FuzzPassedTimes(f *testing.F) {
 	f.Add([]byte{}, int64(0))
 	f.Add([]byte{2, 0x80}, int64(math.MaxInt64))
-	f.Add([]byte(passedTimes(nil).appendWith(nil, 1e12, 0)), int64(connector.NoTimestamp))
+	f.Add([]byte(passedTimes(nil).appendWith(nil, 1e12, 0)), connector.NoTimestamp)
 	f.Fuzz(func(t *testing.T, stored []byte, ts int64) {
 		extended := passedTimes(stored).appendWith(nil, ts, math.MinInt64)
 		if !extended.matches(ts, 1) || extended.allBefore(ts) {

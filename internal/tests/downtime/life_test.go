@@ -46,7 +46,7 @@ func backlog(d time.Duration) []event { return slices.Repeat([]event{now(filler)
 func slowly(in events) events {
 	return stream.Filter(in, func(e event) bool {
 		if e.Key == filler {
-			time.Sleep(time.Second)
+			pass(time.Second)
 		}
 		return e.Key != filler
 	}, stream.Parallelism(1))
@@ -102,13 +102,13 @@ func (l *life) start(opts ...runner.Option) {
 	expect.NoError(l, err)
 	l.Cleanup(func() { h.Cancel(); _ = h.Wait() }) // A cancellation is an error.
 	l.running = h
-	time.Sleep(10 * time.Second)
+	pass(10 * time.Second)
 }
 
 // push writes records to the source of a running job.
 func (l *life) push(records ...event) {
 	l.in.Push(records...)
-	time.Sleep(time.Second)
+	pass(time.Second)
 }
 
 func (l *life) stop() {
@@ -148,3 +148,6 @@ func (l *life) compare(what string, got, want []string) {
 		l.Errorf("%s are %q, want %q", what, got, want)
 	}
 }
+
+// pass lets virtual time pass.
+func pass(d time.Duration) { <-time.After(d) }

@@ -50,7 +50,7 @@ func (l *life) firstRun(records ...event) {
 	l.in.Push(records...)
 	l.start()
 	l.stop()
-	time.Sleep(time.Hour)
+	pass(time.Hour)
 }
 
 func TestBacklogFindsTheStateAndLaterRecordsDoNot(t *testing.T) {
@@ -59,10 +59,10 @@ func TestBacklogFindsTheStateAndLaterRecordsDoNot(t *testing.T) {
 		l.firstRun(now("a"), now("b"))
 		l.in.Push(append(backlog(time.Minute), now("a"))...)
 		l.start()
-		time.Sleep(time.Minute)
+		pass(time.Minute)
 		l.wantKeys(l.savepoint(), "a")
 		l.push(now("b"))
-		time.Sleep(ttl - time.Minute)
+		pass(ttl - time.Minute)
 		l.push(now("a")) // What the backlog has written has its full time to live.
 		l.want("a 1 1 1", "b 1 1 1", "a 2 2 2", "b 1 1 1", "a 3 2 2")
 	})
@@ -77,10 +77,10 @@ func TestSnapshotInTheBacklogKeepsTheState(t *testing.T) {
 			l.start(runner.WithParallelism(3 - parallelism))
 			l.stop()
 			l.want("a 1 1 1")
-			time.Sleep(time.Hour)
+			pass(time.Hour)
 		}
 		l.start()
-		time.Sleep(5 * time.Minute)
+		pass(5 * time.Minute)
 		l.want("a 1 1 1", "a 2 2 2")
 	})
 }
@@ -93,7 +93,7 @@ func TestStateExpiresInALongBacklog(t *testing.T) {
 		l.in.Push(backlog(2 * ttl)...)
 		l.start()
 		l.wantKeys(l.savepoint(), "old", "new")
-		time.Sleep(ttl)
+		pass(ttl)
 		l.wantKeys(l.savepoint())
 	})
 }
@@ -105,7 +105,7 @@ func TestEditedSavepointKeepsTheDowntime(t *testing.T) {
 		l.start()
 		path, edited := l.savepoint(), l.TempDir()+"/edited"
 		l.stop()
-		time.Sleep(time.Hour)
+		pass(time.Hour)
 		s, err := savepoint.Open(l.Context(), path)
 		expect.NoError(l, err)
 		expect.NoError(l, savepoint.From(s).Write(l.Context(), edited))
@@ -202,7 +202,7 @@ func (l *life) scheduledRuns(records ...event) {
 		l.in.Push(e)
 		l.start(runner.WithOption("execution.until-caught-up", "true"))
 		expect.NoError(l, l.running.Wait())
-		time.Sleep(time.Hour)
+		pass(time.Hour)
 	}
 }
 

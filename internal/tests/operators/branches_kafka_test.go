@@ -35,7 +35,7 @@ func TestFunctionBesideAKafkaSinkNeedsNoCopy(t *testing.T) {
 		stream.To(in, "public", kafka.Sink("public", codec.JSON[*ticket](), kafka.Brokers(broker.Addr())))
 	})
 	for _, r := range broker.Await("public", len(originals)) {
-		if strings.Contains(string(r.Value), "changes") {
+		if strings.Contains(r.Value, "changes") {
 			t.Errorf("the record %s has the note of the other branch", r.Value)
 		}
 	}
