@@ -327,28 +327,31 @@ step_postgres_services() {
 
 # Tests the PostgreSQL source through kills under pgbench, restarts, failovers and silent connections. With POSTGRES_BIN
 # of version 17 or later, the failover uses a synchronized slot. A database is copied under random updates, maintenance
-# and kills, also on PostgreSQL 14 and 18.
+# and kills, also on PostgreSQL 14, 18 and 19. The newest version also runs the short tests of the sinks.
 step_postgres_source() {
+  need java default-jre-headless mvn maven unzip unzip xz xz-utils
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
   real_tests ./connector/postgres ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
   real_tests ./connector/postgres/internal/logical ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres"
   real_tests ./cmd/weir/internal/command ^TestRealSlots "WEIR_POSTGRES=$work/postgres"
   real_tests ./internal/tests/age ^TestRealPostgres "WEIR_POSTGRES=$work/postgres"
   stop_servers
-  source_on_version 14
-  source_on_version 18
+  postgres_on_version 14 '^TestRealSource|^TestRealSlowSourceCopies'
+  postgres_on_version 18 '^TestRealSource|^TestRealSlowSourceCopies'
+  postgres_on_version 19 ^TestReal -skip=^TestRealSlow
+  postgres_on_version 19 '^TestRealSlowSource(Copies|ServerRestarts)'
 }
 
-# source_on_version runs the short tests of the source and the long copy of a database on a server from conda-forge.
-source_on_version() ( # MAJOR
+# postgres_on_version runs tests of the connector on a server of another version.
+postgres_on_version() ( # MAJOR TESTS [GO_FLAG]
   dist=$(mktemp -d /tmp/weir-postgresql.XXXXXX) # The server's user must reach it.
   chmod 755 "$dist"
-  export POSTGRES_BIN=$dist/server/bin
   trap 'scripts/postgres/postgres.sh remove "$work/postgres"; rm -rf "$dist"' EXIT
-  micromamba create -y -q -p "$dist/server" -c conda-forge "postgresql=$1" || fail "cannot install PostgreSQL $1: install micromamba"
+  POSTGRES_BIN=$(scripts/postgres/postgres.sh fetch "$dist" "$1")
+  export POSTGRES_BIN
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
   scripts/postgres/postgres.sh pool "$work/postgres" 19851 > /dev/null
-  real_tests ./connector/postgres '^TestRealSource|^TestRealSlowSourceCopies' "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./connector/postgres "$2" "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4 ${3:-}"
 )
 
 # Lets the Kafka sources of tables read the events of Debezium's embedded engine on a real PostgreSQL server.

@@ -118,6 +118,28 @@ func sampleEncoder(t testing.TB) *rowEncoder {
 	return e
 }
 
+// The start of a window is in UTC, where it is on the day before in a zone east of Greenwich.
+func TestStartOfALocalDayIsThatDate(t *testing.T) {
+	e, err := column.NewValueEncoder(reflect.TypeFor[time.Time](), catalog.Type{OID: pgtype.DateOID})
+	expect.NoError(t, err)
+	// In Santiago, this day begins at 01:00.
+	for name, begins := range map[string]string{
+		"Europe/Berlin": "2026-09-05T22:00:00Z", "Pacific/Kiritimati": "2026-09-05T10:00:00Z", "America/Santiago": "2026-09-06T04:00:00Z",
+	} {
+		zone, err := time.LoadLocation(name)
+		expect.NoError(t, err)
+		start, err := time.Parse(time.RFC3339, begins)
+		expect.NoError(t, err)
+		_, _, err = e.Append(nil, erased.RefTo(&start))
+		expect.Error(t, err, "window.Days(zone)", "t.In(zone)")
+		data, _, err := e.Append(nil, erased.RefTo(new(start.In(zone))))
+		expect.NoError(t, err)
+		if got := string(e.Wire.AppendText(nil, data)); got != "2026-09-06" {
+			t.Errorf("%s: got the date %s, want 2026-09-06", name, got)
+		}
+	}
+}
+
 func TestEncodingDoesNotAllocate(t *testing.T) {
 	e, record := sampleEncoder(t), &sample{1, "one", time.Unix(1, 0), new("note")}
 	var rows rowBuffer

@@ -27,9 +27,11 @@ func TestRealSlowSourceServerRestarts(t *testing.T) {
 	f, temporary := newFollower(db), newFollower(db)
 	db.exec("ALTER SYSTEM SET wal_level = replica")
 	server.restart(db)
-	f.start().wantRefused("ALTER SYSTEM SET wal_level = logical")
-	db.exec("ALTER SYSTEM RESET wal_level")
-	server.restart(db)
+	if !db.hasVersion(19) { // Later versions pass the whole test at this level, which is the default.
+		f.start().wantRefused("ALTER SYSTEM SET wal_level = logical")
+		db.exec("ALTER SYSTEM RESET wal_level")
+		server.restart(db)
+	}
 	f.start().wantLoaded().apply("DELETE FROM items WHERE id = 1")
 	temporary.options.Checkpoint, temporary.options.Restart = checkpoint.Options{}, checkpoint.FixedDelay{Attempts: 5, Delay: time.Millisecond}
 	temporary.start().wantLoaded()

@@ -167,6 +167,11 @@ func TestRealSourceUsesThePublicationOfAnAdministrator(t *testing.T) {
 		version                  int
 	}{
 		{"FOR ALL TABLES", partitionedItems, "", 14},
+		{"FOR ALL TABLES EXCEPT (TABLE unread)", partitionedItems, "", 19},
+		{"FOR ALL TABLES EXCEPT (TABLE items)", followedItems, "EXCEPT clause", 19},
+		{"FOR ALL TABLES EXCEPT (TABLE items, unread)", partitionedItems, "EXCEPT (TABLE ONLY test_", 19},
+		{"FOR ALL TABLES EXCEPT (TABLE root)", followedItems + `; CREATE TABLE root (LIKE items) PARTITION BY RANGE (id);
+			ALTER TABLE root ATTACH PARTITION items DEFAULT`, ".root; run", 19},
 		{"FOR TABLES IN SCHEMA CURRENT_SCHEMA", partitionedItems, "", 15},
 		{"FOR TABLE items WITH (publish_via_partition_root = true)", followedItems, "", 14},
 		{"FOR TABLE items (id, name)", followedItems, "", 15},
@@ -179,7 +184,7 @@ func TestRealSourceUsesThePublicationOfAnAdministrator(t *testing.T) {
 		t.Run(c.definition, func(t *testing.T) {
 			t.Parallel()
 			open := newDB
-			if c.definition == "FOR ALL TABLES" {
+			if strings.HasPrefix(c.definition, "FOR ALL TABLES") {
 				open = func(t *testing.T, setup string) *testDB { return newDatabase(t, "", setup) }
 			}
 			f := newFollower(open(t, c.setup+"; CREATE TABLE unread (n int)"))
@@ -198,6 +203,26 @@ func TestRealSourceUsesThePublicationOfAnAdministrator(t *testing.T) {
 			f.start().wantLoaded().apply("INSERT INTO unread VALUES (1); DELETE FROM items WHERE id = 1; UPDATE items SET name = 'new' WHERE id = 12", "TRUNCATE items")
 		})
 	}
+}
+
+// The remedy of the error also brings the changes that the log has omitted meanwhile.
+func TestRealSourceReloadsATableThatWasExcepted(t *testing.T) {
+	f := newFollower(newDatabase(t, "", followedItems))
+	if !f.hasVersion(19) {
+		return
+	}
+	f.start().wantLoaded().kill()
+	f.awaitInactive()
+	publication := f.slots()[0].Name
+	f.exec(fmt.Sprintf("DROP PUBLICATION %s; CREATE PUBLICATION %[1]s FOR ALL TABLES", publication))
+	f.options.Checkpoint.Dir = t.TempDir()
+	f.start().wantLoaded().checkpoint()
+	f.exec("ALTER PUBLICATION " + publication + " SET ALL TABLES EXCEPT (TABLE items)")
+	f.wantRefused("EXCEPT clause")
+	f.exec("DELETE FROM items WHERE id = 1")
+	_, remedy, _ := strings.Cut(f.err.Error(), "; run: ")
+	f.exec(remedy[:strings.LastIndex(remedy, ";")])
+	f.start().apply("DELETE FROM items WHERE id = 2")
 }
 
 func TestRealSourceIgnoresBadBytesInColumnsThatItDoesNotRead(t *testing.T) {

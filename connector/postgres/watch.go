@@ -26,6 +26,8 @@ const (
 	// has no time limit.
 	goneLimit = 3 * time.Second
 	idleLimit = 10 * time.Second
+	// From this version on, the context of an error begins with the lock for which the statement has waited.
+	lockContextVersion = 190000
 )
 
 var (
@@ -71,6 +73,7 @@ func (s *session) watch(ctx context.Context, fn func() error) (err error) {
 		return fn()
 	}
 	w.running = true
+	conn := s.conn // fn may replace it.
 	probing, stop := context.WithCancel(ctx)
 	done, result := make(chan struct{}), make(chan finding, 1)
 	go func() { result <- s.probeUntil(probing, done) }()
@@ -86,7 +89,7 @@ func (s *session) watch(ctx context.Context, fn func() error) (err error) {
 			w.disconnect()
 		}
 		if found == statementCanceled && client.SQLState(err) == client.QueryCanceled {
-			err = explainDeadlock(err)
+			err = explainDeadlock(err, conn.ServerVersion())
 		}
 		if found == backendGone && err != nil {
 			err = errSilent
@@ -103,10 +106,13 @@ func (s *session) watch(ctx context.Context, fn func() error) (err error) {
 //
 // The context of the server's error has one line for the wait, one for each enclosing statement or
 // function, and usually one for the COPY. Only the lines are counted, because they are translated.
-func explainDeadlock(canceled error) error {
+func explainDeadlock(canceled error, serverVersion int) error {
 	var lines []string
 	if e, ok := errors.AsType[*pgconn.PgError](canceled); ok && e.Where != "" {
 		lines = strings.Split(e.Where, "\n")
+	}
+	if serverVersion >= lockContextVersion && len(lines) > 0 {
+		lines = lines[1:]
 	}
 	if len(lines) == 1 || len(lines) == 2 && strings.Contains(lines[1], "COPY") {
 		return errSameCheckpoint

@@ -243,3 +243,10 @@ const (
 	MinRetryPause = 20 * time.Millisecond
 	MaxRetryPause = 5 * time.Second
 )
+
+// ServerVersion returns the server's major version in the form of server_version_num.
+func (c *Connection) ServerVersion() int {
+	var major int
+	_, _ = fmt.Sscanf(c.PgConn().ParameterStatus("server_version"), "%d", &major) // Each server reports its version.
+	return major * 10000
+}

@@ -186,17 +186,25 @@ func appendTimestamp(dst []byte, p erased.Ref) ([]byte, bool, error) {
 	return binary.BigEndian.AppendUint64(dst, uint64((t.Unix()-EpochSeconds)*1e6+int64(t.Nanosecond()/1e3))), false, nil
 }
 
-// appendDate accepts midnight in UTC or in the time's own location.
+// beginsDay reports whether t is midnight in its location, or the first instant of a day whose midnight the clocks skip.
+func beginsDay(t time.Time) bool {
+	hour, minute, second := t.Clock()
+	isMidnight := hour == 0 && minute == 0 && second == 0 && t.Nanosecond() == 0
+	return isMidnight || t.Add(-time.Nanosecond).Day() != t.Day()
+}
+
+// appendDate accepts the start of a day in the time's own location or in UTC.
 func appendDate(dst []byte, p erased.Ref) ([]byte, bool, error) {
 	t := *erased.As[time.Time](p)
-	seconds := t.Unix()
-	if seconds%SecondsPerDay != 0 {
-		_, offset := t.Zone()
-		seconds += int64(offset)
+	if !beginsDay(t) {
+		if !beginsDay(t.UTC()) {
+			return dst, false, fmt.Errorf("a date cannot store the time of day of %v; if the time begins a day in a zone, as the start of window.Days(zone) does, "+
+				"write t.In(zone); otherwise build midnight with time.Date from t.In(zone).Date()", t)
+		}
+		t = t.UTC()
 	}
-	if seconds%SecondsPerDay != 0 || t.Nanosecond() != 0 {
-		return dst, false, fmt.Errorf("a date cannot store the time of day of %v; truncate the time to midnight", t)
-	}
+	year, month, day := t.Date()
+	seconds := time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix()
 	if seconds < minSeconds || seconds >= maxDateSeconds {
 		return dst, false, errDateRange
 	}

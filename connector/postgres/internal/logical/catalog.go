@@ -109,7 +109,7 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 		c.Conversions = f.conversions()
 		d.schema.Columns = append(d.schema.Columns, c)
 		switch {
-		case virtual || generated && serverVersion(conn) < generatedColumnsVersion:
+		case virtual || generated && conn.ServerVersion() < generatedColumnsVersion:
 			return client.Fatalf(`column %q of table %s is generated, and the log has such a column only if it is stored and the server is PostgreSQL 18 or later; `+
 				`compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.Name)
 		case !readable:
@@ -120,13 +120,6 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 		return nil
 	})
 	return err
-}
-
-// serverVersion returns the server's major version in the form of server_version_num.
-func serverVersion(conn *client.Connection) int {
-	var major int
-	_, _ = fmt.Sscanf(conn.PgConn().ParameterStatus("server_version"), "%d", &major) // Each server reports its version.
-	return major * 10000
 }
 
 // describeRelations takes the result of chooseKey.

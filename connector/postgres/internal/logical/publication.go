@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -15,7 +16,13 @@ import (
 // This file finds out whether a publication passes all that the job reads. Older servers lack some columns
 // of the catalog, so the queries read those through JSON.
 
-const schemaPublicationVersion = 150000
+const (
+	schemaPublicationVersion = 150000
+	// From this version on, a publication for all tables can have an EXCEPT clause.
+	exceptClauseVersion = 190000
+)
+
+const publishAllOperations = "SET (publish = 'insert, update, delete, truncate');"
 
 // publicationQuery takes the OIDs of the job's relations as $2.
 const publicationQuery = `SELECT oid, xmin::text, puballtables, concat_ws(', ', CASE WHEN NOT pubinsert THEN 'insert' END,
@@ -31,6 +38,11 @@ const publishedTablesQuery = `SELECT oid, prrelid, to_jsonb(r) ->> 'prqual' IS N
 
 const publishedSchemasQuery = `SELECT n.oid, c.oid FROM pg_publication_namespace n JOIN pg_class c ON c.relnamespace = n.pnnspid
 	WHERE n.pnpubid = $1::oid AND c.oid = ANY ($2::oid[])`
+
+// exceptedTablesQuery lists the EXCEPT clause. Its last column is true for one of the tables $2, or for the root of one.
+const exceptedTablesQuery = `SELECT format('%s.%I', c.relnamespace::regnamespace, c.relname),
+	c.oid IN (SELECT coalesce(pg_partition_root(t)::oid, t) FROM unnest($2::oid[]) t)
+	FROM pg_publication_rel r JOIN pg_class c ON c.oid = r.prrelid WHERE r.prpubid = $1::oid AND r.prexcept ORDER BY 1`
 
 // readPublication sets publicationVersion and unusable, and the membership of each table.
 func (c *tableCatalog) readPublication(ctx context.Context, conn *client.Connection, name string) error {
@@ -49,13 +61,17 @@ func (c *tableCatalog) readPublication(ctx context.Context, conn *client.Connect
 	var listed []uint32
 	if err == nil {
 		c.publicationVersion = fmt.Sprint(oid, ".", version)
-		listed, err = c.readMembers(ctx, conn, name, oid, relations)
+		if allTables {
+			err = c.checkExceptions(ctx, conn, name, oid)
+		} else {
+			listed, err = c.readMembers(ctx, conn, name, oid, relations)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("look up publication %s: %w", name, err)
 	}
 	if omitted != "" {
-		c.reject(name, "omits the operations "+omitted, "SET (publish = 'insert, update, delete, truncate');")
+		c.reject(name, "omits the operations "+omitted, publishAllOperations)
 	}
 	if viaRoot {
 		c.reject(name, "has the option publish_via_partition_root, with which the log does not say to which partition a row belongs", "SET (publish_via_partition_root = false);")
@@ -73,10 +89,44 @@ func (c *tableCatalog) readPublication(ctx context.Context, conn *client.Connect
 	return nil
 }
 
+// checkExceptions rejects a publication for all tables whose EXCEPT clause leaves out a table of the job.
+func (c *tableCatalog) checkExceptions(ctx context.Context, conn *client.Connection, name string, publication uint32) error {
+	if conn.ServerVersion() < exceptClauseVersion {
+		return nil
+	}
+	tables := []uint32{}
+	for _, t := range c.tables {
+		tables = append(tables, t.OID)
+	}
+	var needed, others []string
+	var table string
+	var isNeeded bool
+	rows, _ := conn.Query(ctx, exceptedTablesQuery, publication, tables)
+	_, err := pgx.ForEachRow(rows, []any{&table, &isNeeded}, func() error {
+		if isNeeded {
+			needed = append(needed, table)
+		} else {
+			others = append(others, "TABLE ONLY "+table)
+		}
+		return nil
+	})
+	if err != nil || len(needed) == 0 {
+		return err
+	}
+	remedy := "SET ALL TABLES"
+	if len(others) > 0 {
+		remedy += " EXCEPT (" + strings.Join(others, ", ") + ")"
+	}
+	// A removed exception leaves no trace. Setting an option changes publicationVersion, so that the job reloads its tables.
+	remedy += "; ALTER PUBLICATION " + name + " " + publishAllOperations
+	c.reject(name, "has an EXCEPT clause with "+strings.Join(needed, ", "), remedy)
+	return nil
+}
+
 // readMembers returns the relations that are published with a list of columns.
 func (c *tableCatalog) readMembers(ctx context.Context, conn *client.Connection, name string, publication uint32, relations []uint32) (listed []uint32, _ error) {
 	var entry, relation uint32
-	if serverVersion(conn) >= schemaPublicationVersion {
+	if conn.ServerVersion() >= schemaPublicationVersion {
 		rows, _ := conn.Query(ctx, publishedSchemasQuery, publication, relations)
 		_, err := pgx.ForEachRow(rows, []any{&entry, &relation}, func() error {
 			if t := c.tableOf[relation]; t.OID == relation {

@@ -110,7 +110,7 @@ func (s *logStream) planReload(ctx context.Context) error {
 	}
 	r := &reload{table: table, report: connector.NewRetry(ctx, "reloading table "+table), findings: o.Progress[table].findings, rows: firstReloadRows}
 	return s.query(ctx, func(ctx context.Context) (err error) {
-		r.renews = serverVersion(queries.Connection) < attachmentVersion && s.decoder.catalog.find(table).Kind == "p"
+		r.renews = queries.ServerVersion() < attachmentVersion && s.decoder.catalog.find(table).Kind == "p"
 		if r.from, err = queries.flushLog(ctx); err == nil && r.renews { // That version also sends an empty transaction.
 			_, err = queries.Exec(ctx, `SELECT pg_logical_emit_message(true, 'weir', '')`)
 		}

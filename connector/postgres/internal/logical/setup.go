@@ -21,6 +21,8 @@ const (
 	failoverSlotVersion = 170000
 	// From this version on, a publication can have stored generated columns.
 	generatedColumnsVersion = 180000
+	// From this version on, the first logical slot turns on logical decoding if wal_level is replica.
+	decodingOnDemandVersion = 190000
 )
 
 var errOpenTransactions = errors.New("a new replication slot waits for the transactions that were open before it; look for them in pg_stat_activity and pg_prepared_xacts")
@@ -113,7 +115,8 @@ func (s *setup) check(ctx context.Context) error {
 		return client.Fatalf("the source needs PostgreSQL 14 or later, but %s has version %d", s.conn.Address, s.version/10000)
 	}
 	var problems []error
-	if level != "logical" {
+	decodesOnDemand := level == "replica" && s.version >= decodingOnDemandVersion
+	if level != "logical" && !decodesOnDemand {
 		problems = append(problems, client.Fatalf("wal_level is %s; run: ALTER SYSTEM SET wal_level = logical; and restart the server", level))
 	}
 	if s.origin.Temporary {

@@ -82,7 +82,7 @@ func (s *Source) publishNewTables(ctx context.Context, conn *client.Connection, 
 			return c, client.Fatalf("a dry run changes nothing in the database, but its publication lacks a table; run: ALTER PUBLICATION %s ADD TABLE %s;", o.Publication, t.Name)
 		}
 	}
-	publisher := setup{Source: s, conn: &Conn{Connection: conn}, origin: origin{Publication: o.Publication}, version: serverVersion(conn), catalog: c}
+	publisher := setup{Source: s, conn: &Conn{Connection: conn}, origin: origin{Publication: o.Publication}, version: conn.ServerVersion(), catalog: c}
 	err := publisher.publish(ctx)
 	return publisher.catalog, err
 }
@@ -217,7 +217,7 @@ func (t *tableSchema) relationChange(ctx context.Context, conn *client.Connectio
 		}
 		var used bool // The free space map remains when VACUUM has removed all pages.
 		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_relation_size(relid) + pg_relation_size(relid, 'fsm')), 0) > 0 FROM pg_partition_tree($1::oid)`, r.OID).Scan(&used)
-		if err != nil || used || serverVersion(conn) < attachmentVersion { // A truncation may leave no trace; see reload.go.
+		if err != nil || used || conn.ServerVersion() < attachmentVersion { // A truncation may leave no trace; see reload.go.
 			return fmt.Sprintf("partition %s was attached", r.Name), err
 		}
 	}
