@@ -35,6 +35,8 @@ const (
 	// The tables that are open for reading, over all tiers, take 1/openTablesShare of the process's descriptors, within
 	// these bounds. A read of another table must open it first, and 40 GB can be 2,500 tables (see setTableSizes).
 	openTablesShare, minOpenTables, maxOpenTables = 4, 1024, 8192
+	// Under a low limit they still leave half of the descriptors to the rest of the process.
+	maxOpenTablesShare = 2
 	// One stream runs at a time for each streamMemory bytes of the memory.
 	streamMemory = 64 << 20
 )
@@ -141,7 +143,8 @@ func Open(o Options) (*Disk, error) {
 		}
 		release()
 	})
-	openTables := min(max(descriptorLimit()/openTablesShare, minOpenTables), maxOpenTables)
+	descriptors := descriptorLimit()
+	openTables := min(max(descriptors/openTablesShare, minOpenTables), maxOpenTables, descriptors/maxOpenTablesShare)
 	d.files = pebble.NewFileCache(1, openTables)
 	d.budget = memory.NewBudget(o.Memory-pebbles, o.Stores)
 	d.closed = make(chan struct{})
