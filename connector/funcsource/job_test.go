@@ -310,7 +310,7 @@ func TestAStandbyTakesNoRecords(t *testing.T) {
 func TestEventTimeAdvancesBesideAnIdleSource(t *testing.T) {
 	t.Parallel()
 	active := funcsource.New[int]()
-	quiet := funcsource.Receive(newQueue().receive)
+	quiet := funcsource.Receive(newQueue().receive, funcsource.RedeliveryDelay(0))
 	fired := collect.New[int]()
 	h, err := runner.Start(t.Context(), "time", func(j *stream.Job) {
 		j.Parallelism(3)

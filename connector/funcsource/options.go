@@ -61,12 +61,15 @@ func ConcurrentAcks(n int) Option {
 // RedeliveryDelay states the longest time that the queue of [Receive] takes to repeat a message that is not
 // acknowledged, such as the visibility timeout of SQS. It is 0 for a queue that repeats such messages in order and
 // before all newer ones. d must not be negative. Without the option, repeated messages may be late,
-// and a job with event time gets a warning.
+// so a job with event time is refused.
 //
 // After each start except the job's first, the source's watermark stays at its restored value for d. It then stays until
 // no record that would be late has been read for 2 s, or for d if the job has a backlog. That extension ends after twice
 // d or a minute of reading, whichever is more. Records are processed meanwhile; only windows, joins and event timers wait.
 // They also wait after a clean stop, because the queue may have handed out messages that never reached [Emit].
+//
+// stream.AssignEventTime waits too, unless a shuffle precedes it. Its extension ends once the job has had no backlog for
+// 2 s, or after d.
 func RedeliveryDelay(d time.Duration) Option {
 	return func(c *config) {
 		c.redeliveryDelay = d

@@ -99,7 +99,10 @@ func (r *receiver) RedeliveryDelay() (time.Duration, bool) {
 }
 
 func (r *receiver) begin() {
-	jobcontext.From(r.ctx.Context()).DeclareQueue(r)
+	if err := jobcontext.From(r.ctx.Context()).DeclareQueue(r); err != nil {
+		r.fail(err)
+		return
+	}
 	r.acks = &acknowledger{inbox: r.inbox, concurrent: max(r.config.concurrentAcks, 1), more: make(chan struct{}, 1)}
 	r.acknowledged = make(chan error, 1)
 	r.function.Go(func() {

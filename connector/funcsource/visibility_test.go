@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/funcsource"
 	"github.com/weirstream/weir/connector/ratelimit"
@@ -36,7 +37,9 @@ type hidingQueue struct {
 	idle time.Duration
 	// disorder is the bound of the watermark strategy.
 	disorder time.Duration
-	out      *collect.Sink[int]
+	// assigns is true if stream.AssignEventTime has the strategy, and the source has none.
+	assigns bool
+	out     *collect.Sink[int]
 	// batch is the number of messages in one call of emit, and before runs in each acknowledgment.
 	batch  int
 	before func(ctx context.Context, first, delivery int) error
@@ -140,11 +143,22 @@ func (q *hidingQueue) run(build func(*stream.Job)) *runner.Handle {
 }
 
 // start runs the manual's job, with the function f before Dedupe. It counts the messages in windows of ten.
+// RedeliveryDelay is 0 unless opts set it.
 func (q *hidingQueue) start(f func(int) (int, error), opts ...funcsource.Option) *runner.Handle {
+	q.Helper()
+	return q.startOn(funcsource.Receive(q.receive, append([]funcsource.Option{funcsource.RedeliveryDelay(0)}, opts...)...), f)
+}
+
+func (q *hidingQueue) startOn(source connector.Source[int, funcsource.Split, funcsource.Split], f func(int) (int, error)) *runner.Handle {
 	q.Helper()
 	return q.run(func(j *stream.Job) {
 		times := watermark.Bounded(q.disorder, func(n int) time.Time { return time.Unix(int64(n), 0) }).Idle(q.idle)
-		in := stream.TryMap(stream.From(j, "in", funcsource.Receive(q.receive, opts...), times), f)
+		var in stream.Stream[int]
+		if q.assigns {
+			in = stream.AssignEventTime(stream.TryMap(stream.From(j, "in", source), f), "times", times)
+		} else {
+			in = stream.TryMap(stream.From(j, "in", source, times), f)
+		}
 		distinct := stream.Dedupe(stream.KeyBy(in, func(n int) int { return n }), "distinct", 24*time.Hour)
 		counts := stream.Aggregate(stream.KeyBy(distinct, func(int) int { return 0 }), "count", window.Tumbling(10*time.Second), agg.Count[int](),
 			func(_ int, _ window.Span, n int64) int { return int(n) })
@@ -193,7 +207,6 @@ func TestStopAndStartLoseNoRecordOfAQueue(t *testing.T) {
 			want(q.T, "the stop has left messages", q.deleted < 1200, true)
 			q.finish(q.start(taking(0)))
 			want(q.T, "repeated messages", q.repeated, 0)
-			want(q.T, "the warning about the option", q.warned("funcsource.RedeliveryDelay"), true)
 		})
 	}
 }
@@ -209,25 +222,39 @@ func TestAStopGivesUpOnRecordsThatTheJobDoesNotRead(t *testing.T) {
 		want(q.T, "the error of Stop", h.Stop(q.Context()), nil)
 		want(q.T, "deleted messages", q.deleted, 0)
 		want(q.T, "the warning", q.warned("the queue will deliver them again"), true)
-		want(q.T, "a warning about event time", q.warned("RedeliveryDelay"), false)
 	})
 }
 
 // The second failure comes while event time still waits for the messages of the first.
 func TestRestartsLoseNoRecordOfAQueue(t *testing.T) {
 	t.Parallel()
-	withQueue(t, 3000, func(q *hidingQueue) {
-		q.batch = 400 // The job needs 4 s for the repeated messages.
-		var calls atomic.Int64
-		q.finish(q.start(func(n int) (int, error) {
-			if call := calls.Add(1); call == 450 || call == 900 {
-				return n, errors.New("a passing failure")
-			}
-			return taking(10 * time.Millisecond)(n)
-		}, funcsource.RedeliveryDelay(visibility)))
-		want(q.T, "messages were repeated", q.repeated > 0, true)
-		want(q.T, "a warning about event time", q.warned("funcsource.RedeliveryDelay") || q.warned("after the restore") || q.warned("slow operator"), false)
-	})
+	for _, assigns := range []bool{false, true} {
+		withQueue(t, 3000, func(q *hidingQueue) {
+			q.assigns = assigns
+			q.batch = 400 // The job needs 4 s for the repeated messages.
+			var calls atomic.Int64
+			q.finish(q.start(func(n int) (int, error) {
+				if call := calls.Add(1); call == 450 || call == 900 {
+					return n, errors.New("a passing failure")
+				}
+				return taking(10 * time.Millisecond)(n)
+			}, funcsource.RedeliveryDelay(visibility)))
+			want(q.T, "messages were repeated", q.repeated > 0, true)
+			want(q.T, "a warning about event time", q.warned("after the restore") || q.warned("slow operator"), false)
+		})
+	}
+}
+
+func TestEventTimeNeedsRedeliveryDelay(t *testing.T) {
+	t.Parallel()
+	for _, assigns := range []bool{false, true} {
+		withQueue(t, 100, func(q *hidingQueue) {
+			q.assigns = assigns
+			expect.Error(q.T, q.startOn(funcsource.Receive(q.receive), taking(0)).Wait(), "funcsource.RedeliveryDelay")
+			want(q.T, "deliveries to the refused job", q.messages[0].deliveries, 0)
+			q.finish(q.start(taking(0), funcsource.RedeliveryDelay(visibility)))
+		})
+	}
 }
 
 func TestBacklogDoesNotExpireInsideTheJob(t *testing.T) {

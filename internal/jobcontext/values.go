@@ -60,8 +60,9 @@ func InputOf(bounded bool) Input {
 type ForReader struct {
 	// TracksBacklog is true if the job depends on the end of the source's backlog; see LateBacklog.
 	TracksBacklog bool
-	// DeclareQueue must be called on the reader's goroutine, when it gets its split. It does nothing in any other context.
-	DeclareQueue func(Queue)
+	// DeclareQueue must be called on the reader's goroutine, when it gets its split. After an error, the reader must
+	// receive no message. It does nothing in any other context.
+	DeclareQueue func(Queue) error
 	// AwaitBatch is called within a poll that returns connector.Nothing although the reader's next batch is certain to
 	// come. The watermark then waits for its interval. It does nothing in any other context.
 	AwaitBatch func()
@@ -152,7 +153,7 @@ var outsideJob = Values{
 		DeclareSplitQueue:      func(func() bool) {},
 	},
 	ForReader: ForReader{
-		DeclareQueue: func(Queue) {},
+		DeclareQueue: func(Queue) error { return nil },
 		AwaitBatch:   func() {},
 		Track:        func(Tail) func() { return func() {} },
 	},

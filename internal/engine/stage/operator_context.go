@@ -82,6 +82,8 @@ type Context struct {
 	Frontier frontier.Shared
 	// FeedsEventTime is true for a source or a TimeAssigner whose watermarks reach an operator that uses event time.
 	FeedsEventTime bool
+	// AssignerFeedsEventTime is true for a source whose records reach a TimeAssigner with FeedsEventTime.
+	AssignerFeedsEventTime bool
 	// Restarted is true if an earlier run of the job may have read input, even if it has left no snapshot.
 	Restarted bool
 	// CheckpointInterval and CheckpointTimeout are in milliseconds, and 0 without checkpoints.

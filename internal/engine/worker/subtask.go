@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/internal/base/health"
@@ -215,6 +216,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) {
 			v.Decimals, v.TracksBacklog = s.decimals, c.Backlog != graph.LoadIgnored
 		})
+		c.AssignerFeedsEventTime = w.assignerFeedsEventTime(n)
 		c.Frontier = sub.Frontier
 		c.Restarted = cfg.Attempt > 1 || sub.From != nil || sub.Replaces
 		c.ToEnumerator = func(m stage.ReaderMessage) {
@@ -224,6 +226,15 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		}
 	}
 	return c
+}
+
+func (w *Worker) assignerFeedsEventTime(source *graph.Node) bool {
+	for origin := range w.feedsEventTime {
+		if origin.ReplacesEventTime() && slices.Contains(origin.Sources(), source) {
+			return true
+		}
+	}
+	return false
 }
 
 // PostComplete notifies the subtask that a checkpoint is complete. When it returns,

@@ -112,7 +112,7 @@ func (a *announcer) updateUnknown() {
 	switch {
 	case a.done:
 		a.set(&a.unknown, stage.SplitFinished)
-	case a.queued, a.source.clock.now() < a.othersWake:
+	case a.queued, a.source.clock.now() < a.othersWake, a.source.awaitsRedelivery():
 		a.set(&a.unknown, stage.SplitBacklog)
 	case !a.settled:
 		a.set(&a.unknown, stage.SplitUnread)

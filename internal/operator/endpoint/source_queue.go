@@ -1,11 +1,11 @@
 package endpoint
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/watermark"
 )
@@ -21,14 +21,16 @@ type sourceQueue struct {
 }
 
 // declareQueue implements jobcontext.Values.DeclareQueue.
-func (o *sourceOp) declareQueue(q jobcontext.Queue) {
+func (o *sourceOp) declareQueue(q jobcontext.Queue) error {
 	o.queue.reader = q
 	c := o.Context
+	holdsOwnTime := o.strategy.Generates() && c.FeedsEventTime
+	holdsAssigner := o.announce != nil && c.AssignerFeedsEventTime
 	switch delay, ok := q.RedeliveryDelay(); {
-	case !o.strategy.Generates() || !c.FeedsEventTime:
+	case !holdsOwnTime && !holdsAssigner:
 	case !ok:
-		health.WarnOnce(c.Context, "the messages that the queue repeats after a restart may be late, and be dropped from windows and joins: "+
-			"set funcsource.RedeliveryDelay to the queue's visibility timeout, or to 0 if the queue repeats them before all newer messages")
+		return connector.Fatal(errors.New("the messages that the queue repeats after a restart would be late, and be dropped from windows and joins: " +
+			"pass funcsource.RedeliveryDelay with the queue's visibility timeout, or with 0 if the queue repeats them before all newer messages"))
 	case delay > 0 && c.Restarted:
 		limit := o.shared.emitted
 		for _, t := range o.restored.claimed { // A queue has one split.
@@ -37,6 +39,7 @@ func (o *sourceOp) declareQueue(q jobcontext.Queue) {
 		o.queue.redelivery = &redeliveryWait{limit: limit, delay: delay, ticked: o.clock.now() + delay}
 		c.Logger.Info("event time waits until the queue has repeated the messages of the previous run and the job has read them", "delay", delay)
 	}
+	return nil
 }
 
 // redeliveryWait keeps event time at the restored watermark, which none of the unacknowledged messages has advanced.
@@ -89,6 +92,11 @@ func (o *sourceOp) timeLimit(reading bool) int64 {
 		return watermark.End
 	}
 	return q.redelivery.limit
+}
+
+// awaitsRedelivery reports whether the assigners after the source must hold their event time.
+func (o *sourceOp) awaitsRedelivery() bool {
+	return o.queue.redelivery != nil && o.timeLimit(!o.hold.held) != watermark.End
 }
 
 // A stop waits for the records of a queue until none has been read for stopStall, as behind an initial load, and at
