@@ -17,6 +17,8 @@ type invocation struct {
 	command string
 	flags   *flag.FlagSet
 	own     *flag.FlagSet
+	// typed lists the job's own flags in the order of the command line.
+	typed []ownFlag
 
 	entries       []config.Entry
 	keyErr        error // of the first malformed -D
@@ -54,11 +56,7 @@ func newInvocation(command string, own []func(*flag.FlagSet)) (*invocation, erro
 			errs = append(errs, fmt.Errorf("the job's flag --%s conflicts with a built-in flag of %s; rename it", f.Name, command))
 			return
 		}
-		value := f.Value
-		if inv.shipsJob() {
-			value = recordedValue{value, f.Name, &inv.flink.typed}
-		}
-		inv.flags.Var(value, f.Name, f.Usage)
+		inv.flags.Var(recordedValue{f.Value, f.Name, &inv.typed}, f.Name, f.Usage)
 	})
 	return inv, errors.Join(errs...)
 }

@@ -34,6 +34,7 @@ func (p *program) planWithArguments(dir string, args []string) int {
 	// The cluster's environment is left out, because its secrets must not go into Flink's job graph.
 	s := p.shippedSettings(packed)
 	s.atSubmit = true
+	s.ownFlags = p.flagsChecksum(inv.typed)
 	s.configFile = inv.configFile
 	s.flags = append(s.flags, inv.entries...)
 	j, code := p.prepareWith(s)

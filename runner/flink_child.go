@@ -126,7 +126,7 @@ func (s *shippedJob) invocation(command string, own []func(*flag.FlagSet)) (*inv
 
 func (p *program) shippedSettings(shipped *shippedJob) settings {
 	return settings{
-		calls: p.opts.entries, onFlink: true, schemes: p.opts.schemes,
+		calls: p.opts.entries, onFlink: true, schemes: p.opts.schemes, ownFlags: p.flagsChecksum(shipped.Flags),
 		shippedFile: shipped.entries(config.File), shippedEnviron: shipped.entries(config.Environment), flags: shipped.entries(config.Flag),
 	}
 }

@@ -1,8 +1,6 @@
 package runner
 
 import (
-	"flag"
-
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/host/flink"
 )
@@ -13,14 +11,6 @@ type flinkFlags struct {
 	binaries                  []string
 	installedBinary, childDir string
 	access                    rest.Credentials
-	// typed lists the job's own flags in the order of the command line.
-	typed []ownFlag
-}
-
-// ownFlag is one use of a flag that the job defines.
-type ownFlag struct {
-	Name  string `json:"name"`
-	Value string `json:"value"`
 }
 
 func (inv *invocation) shipsJob() bool { return inv.command == flinkSubmit || inv.command == flinkJar }
@@ -45,30 +35,4 @@ func (inv *invocation) flinkFlagSpecs() []flagSpec {
 		}},
 		flagSpec{"installed-binary", "", "PATH", "Ship no binary. The job's binary is at this absolute path on the JobManagers and TaskManagers.", func(n string) { inv.flags.StringVar(&f.installedBinary, n, "", "") }},
 		flagSpec{"child-dir", "", "DIR", "Absolute path of the directory on the cluster for the binary and the sockets of the job's processes. It must allow programs to run. Default: the JVM's temporary directory.", func(n string) { inv.flags.StringVar(&f.childDir, n, "", "") }})
-}
-
-// recordedValue records the uses of a job's own flag, so that the children can repeat them.
-type recordedValue struct {
-	flag.Value
-	name string
-	uses *[]ownFlag
-}
-
-func (v recordedValue) Set(text string) error {
-	*v.uses = append(*v.uses, ownFlag{v.name, text})
-	return v.Value.Set(text)
-}
-
-// IsBoolFlag reports whether the recorded flag may be given without a value.
-func (v recordedValue) IsBoolFlag() bool {
-	b, ok := v.Value.(interface{ IsBoolFlag() bool })
-	return ok && b.IsBoolFlag()
-}
-
-// String accepts the zero value, on which package flag calls it.
-func (v recordedValue) String() string {
-	if v.Value == nil {
-		return ""
-	}
-	return v.Value.String()
 }

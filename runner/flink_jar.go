@@ -77,7 +77,7 @@ func (p *program) pack(inv *invocation, j *job) (*flink.Jar, int) {
 // inv lacks --rewind, --fresh or --accept-loss. flagsErr is reported with the configuration's errors.
 func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsErr error) (*flink.Jar, int) {
 	r := resetFlags{cmp.Or(int(inv.rewind), defaults.Rewind), cmp.Or(int(inv.fresh), defaults.Fresh)}
-	shipped := &shippedJob{Flags: inv.flink.typed, Rewind: r.rewind, Fresh: r.fresh, AcceptLoss: cmp.Or(inv.acceptLoss, defaults.AcceptLoss)}
+	shipped := &shippedJob{Flags: inv.typed, Rewind: r.rewind, Fresh: r.fresh, AcceptLoss: cmp.Or(inv.acceptLoss, defaults.AcceptLoss)}
 	var optionsErr error
 	shipped.Options, optionsErr = j.shippedOptions()
 	settings, settingsErr := j.flinkSettings()

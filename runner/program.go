@@ -44,7 +44,7 @@ type program struct {
 	runtimeDirs []string
 	// stdin is read only by a child on Flink.
 	stdin io.Reader
-	// leadingArgs precede the flink command on the original command line.
+	// leadingArgs precede the command on the original command line.
 	leadingArgs []string
 	// flinkPoll is the time between two requests to a cluster. 0 selects the default.
 	flinkPoll time.Duration
@@ -168,7 +168,7 @@ func (p *program) prepare(inv *invocation) (*job, int) {
 func (p *program) settingsOf(inv *invocation) settings {
 	return settings{
 		configFile: cmp.Or(inv.configFile, p.opts.configFile), environ: p.environment(), calls: p.opts.entries, flags: inv.entries, http: p.http,
-		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(), schemes: p.opts.schemes,
+		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(), schemes: p.opts.schemes, ownFlags: p.flagsChecksum(inv.typed),
 	}
 }
 

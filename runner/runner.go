@@ -193,6 +193,7 @@ func WithHTTP(addr string) Option {
 
 // Flags adds the job's own flags to the commands run, graph, check, flink submit and flink jar.
 // define declares the flags, which are parsed before build is called. Run ignores this option.
+// A restore with other values of these flags computes derived tables again; see table.Version.
 func Flags(define func(*flag.FlagSet)) Option {
 	return func(o *options) { o.flags = append(o.flags, define) }
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/control/dryrun"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -30,6 +31,8 @@ type settings struct {
 	schemes    []storage.Scheme
 	// calls and flags override what the code sets.
 	calls, flags []config.Entry
+	// ownFlags is declare.Job.Flags.
+	ownFlags string
 	// http is the default of http.address, "" for no server.
 	http string
 	// onFlink is true if the job is for a cluster, and atSubmit if this process only plans the job.
@@ -83,6 +86,8 @@ func describe(j *stream.Job, build func(*stream.Job)) (err error) {
 // lists all problems of its kind.
 func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	described := stream.NewJob(name)
+	declared, _ := declare.Open(described)
+	declared.Flags = s.ownFlags
 	if err := describe(described, build); err != nil {
 		return nil, buildError{err}
 	}

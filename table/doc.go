@@ -17,8 +17,8 @@
 // functions must depend only on their arguments, must not modify them, and must be safe for concurrent
 // use.
 //
-// A restore by another executable computes all derived tables again from the stored source rows, so that they
-// follow changed functions. [Version] limits that to the deployments that need it. If storing has lost a
+// A restore by another executable, or with other flags, computes all derived tables again from the stored source rows,
+// so that they follow changed functions. [Version] limits that to the deployments that need it. If storing has lost a
 // part of those rows, the restore reloads them from PostgreSQL, or else keeps the derived rows and warns.
 //
 // An id identifies state in snapshots. The options are [Version], stream.Parallelism, stream.Named,

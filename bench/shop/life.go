@@ -65,9 +65,13 @@ func otherExecutable(path, dir string) (string, error) {
 	return other, os.WriteFile(other, append(content, 0), 0o755)
 }
 
+// phaseVariable has the phase of a child process. With a flag, each phase would compute the tables again.
+const phaseVariable = "SHOP_PHASE"
+
 // spawn runs a child process with the flags of this process, prints its results, and returns the last.
 func spawn(ctx context.Context, executable, phase, dir string) (r result, err error) {
-	cmd := exec.CommandContext(ctx, executable, slices.Concat(os.Args[1:], []string{"-child", phase, "-dir", dir})...)
+	cmd := exec.CommandContext(ctx, executable, slices.Concat(os.Args[1:], []string{"-dir", dir})...)
+	cmd.Env = append(os.Environ(), phaseVariable+"="+phase)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	for line := range bytes.Lines(out) {

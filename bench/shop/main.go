@@ -60,7 +60,7 @@ func main() {
 	flag.StringVar(&s.until, "until", "fresh", "with -life: the last `phase`: changes, restart, deployment or fresh")
 	flag.StringVar(&s.profiles, "profiles", "", "with -life: `directory` for the profiles PHASE.cpu and PHASE.heap")
 	flag.BoolVar(&s.contention, "contention", false, "with -profiles: also write PHASE.mutex and PHASE.block, which costs CPU time")
-	flag.StringVar(&s.child, "child", "", "set by -life: the `phase` that this process runs")
+	s.child = os.Getenv(phaseVariable)
 	flag.Func("D", "configuration `key=value`, such as execution.checkpointing.incremental=true", func(option string) error {
 		key, value, _ := strings.Cut(option, "=")
 		s.options = append(s.options, runner.WithOption(key, value))

@@ -2,7 +2,7 @@
 //
 //   - amortize: the spacing of passes over many items, so that their cost per event is constant.
 //   - backoff: the waits of a retry or polling loop.
-//   - buildinfo: the version of Weir in the running program, and the checksum of its executable.
+//   - buildinfo: the version of Weir in the running program, and the checksums of its executable and arguments.
 //   - change: notes on what a change of a job does to its restored state.
 //   - concurrent: a limited number of requests at once, with or without ordered results.
 //   - health: reports of progress, retries and dropped records, with rate-limited warnings.

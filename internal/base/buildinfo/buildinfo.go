@@ -1,6 +1,6 @@
 // Package buildinfo reports the version of Weir that is linked into the running
 // program. The Go toolchain records the version in every binary, so no constant
-// has to be updated for a release. The package also identifies the executable itself.
+// has to be updated for a release. The package also identifies the executable and its arguments.
 package buildinfo
 
 import (

@@ -50,11 +50,15 @@ func (n *Node) TableInputs() (inputs []*Node) {
 // BeginsTable reports whether the operator stores the source rows from which other tables follow.
 func (n *Node) BeginsTable() bool { return n.Rows == StoredRows && len(n.TableInputs()) == 0 }
 
-const versionPrefix = "version "
+const (
+	versionPrefix = "version "
+	flagsPrefix   = " flags "
+)
 
 // SetRevision sets the Revision of an operator that has TableInputs. The revision lists the versions of the
-// operator and of the tables from which it is derived. If there are none, it names the executable.
-func (n *Node) SetRevision(executable func() string) {
+// operator and of the tables from which it is derived. If there are none, it has the checksums of the executable
+// and of the job's flags.
+func (n *Node) SetRevision(executable func() string, flags string) {
 	if len(n.TableInputs()) == 0 {
 		return
 	}
@@ -74,7 +78,7 @@ func (n *Node) SetRevision(executable func() string) {
 	}
 	visit(n)
 	if versions == nil {
-		n.Revision = "executable " + executable()
+		n.Revision = "executable " + executable() + flagsPrefix + flags
 	} else {
 		n.Revision = versionPrefix + strings.Join(versions, "+")
 	}
@@ -82,3 +86,10 @@ func (n *Node) SetRevision(executable func() string) {
 
 // IsVersion reports whether a Revision consists of versions that the job states.
 func IsVersion(revision string) bool { return strings.HasPrefix(revision, versionPrefix) }
+
+// SameExecutable reports whether two revisions without versions differ at most in their flags.
+func SameExecutable(a, b string) bool {
+	a, _, _ = strings.Cut(a, flagsPrefix)
+	b, _, _ = strings.Cut(b, flagsPrefix)
+	return a == b
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // tableNotes describes which calls of package table a restore reloads or computes again, and which keep their
-// rows. Calls with the same reason share a note. A restore by the same executable usually has no note.
+// rows. Calls with the same reason share a note. A restore by the same executable with the same flags usually has no note.
 func tableNotes(r *worker.Restored, g *graph.Graph) (notes []change.Note) {
 	var calls []string
 	reasonOf := map[string]change.Note{}
@@ -75,6 +75,8 @@ func revisionReason(stored, wanted string) string {
 		return ""
 	case graph.IsVersion(stored) || graph.IsVersion(wanted):
 		return again + "the snapshot has " + versionOrNone(stored) + " and the job has " + versionOrNone(wanted) + waits
+	case graph.SameExecutable(stored, wanted):
+		return again + "the job's flags or its program's arguments have changed" + waits + "; table.Version avoids it"
 	}
 	return again + "another executable wrote the snapshot" + waits + "; table.Version avoids it"
 }

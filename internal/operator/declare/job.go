@@ -18,6 +18,9 @@ import (
 type Job struct {
 	// Executable replaces the checksum of the executable unless it is empty, so that a test can stand for several.
 	Executable string
+	// Flags is a checksum of the job's own flags. It is empty in a program that embeds the job, where any part of the
+	// command line may be one.
+	Flags string
 
 	nodes []*graph.Node
 	calls []*Call

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -41,12 +42,13 @@ func TakeVersion(c *declare.Call) {
 }
 
 func setRevision(c *declare.Call) {
-	c.SetRevision(func() string {
+	executable := func() string {
 		if c.Job.Executable != "" {
 			return c.Job.Executable
 		}
 		return buildinfo.Executable()
-	})
+	}
+	c.SetRevision(executable, cmp.Or(c.Job.Flags, buildinfo.CommandLine()))
 }
 
 // FinishLoad implements stage.LoadAware.
