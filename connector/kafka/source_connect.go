@@ -63,7 +63,8 @@ func newConnectPart(ctx context.Context, c formatted, t reflect.Type, isJSON, is
 	p.marks, _ = c.(deletionMarks)
 	if isJSON {
 		p.json = connectjson.NewReader(t, isKey, health.Logger(ctx))
-		p.json.Decimals = jobcontext.From(ctx).Decimals
+		job := jobcontext.From(ctx)
+		p.json.Decimals, p.json.LegacyKeys = job.Decimals, job.LegacyKeys
 	}
 	return p
 }

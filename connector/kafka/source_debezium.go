@@ -30,13 +30,14 @@ type Debezium[V any] struct {
 // With codec.JSON, keys and values may have the schema of schemas.enable=true. The source then converts a
 // decimal for a string or a number, a date or a timestamp for a time.Time, a time of day or an interval for
 // a time.Duration, and a JSON column for a struct, a map or a slice. A field that accepts
-// the raw form, such as a []byte for a decimal or an int64 for a time, receives that form. So does a string
-// in a key. The source finds out what an unmarshaler accepts by calling it with sample values.
+// the raw form, such as a []byte for a decimal or an int64 for a time, receives that form.
+// The source finds out what an unmarshaler accepts by calling it with sample values.
 //
 // The key kafka.debezium.decimal-form selects whether a string in a row gets the digits of a decimal or its Base64.
 // Without the key, a job keeps the form of its restored state, and a new job gets digits.
 //
-// These records are undecodable: a record without a key, a JSON key with a column that K lacks, a value
+// These records are undecodable: a record without a key, a JSON or Avro key with a column that K lacks, a key
+// whose field would differ from the same field of a row, such as a string for a decimal, a value
 // that is not a change event, a truncation, and a row in which a field of V holds Debezium's placeholder
 // for an unavailable value; see [UnavailableValue].
 func DebeziumSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[Debezium[V]], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {

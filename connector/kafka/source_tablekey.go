@@ -17,10 +17,8 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
-
-// maxSampledKeys is the number of keys that a keyDecoder remembers.
-const maxSampledKeys = 1024
 
 // keyDecoder decodes the primary keys of a table. A key type that lacks a column would merge rows.
 type keyDecoder[K comparable] struct {
@@ -30,15 +28,19 @@ type keyDecoder[K comparable] struct {
 	needsColumn bool
 	// columns has the quoted names of the last JSON key that had a field for each member.
 	columns [][]byte
-	// sample holds the first keys of a registry's codec as they have arrived. It is nil after the warning.
-	sample map[K]string
+	// avro is the codec, if it knows the columns that it skips.
+	avro unreadColumns
+	// legacy is jobcontext.ForReader.LegacyKeys. warned is true once such keys have lacked a column.
+	legacy, warned bool
 }
+
+// unreadColumns is implemented by the codec of registry.Avro.
+type unreadColumns interface{ UnreadColumn(src []byte) string }
 
 func newKeyDecoder[K comparable](ctx context.Context, c codec.Codec[K], fromDebezium bool) *keyDecoder[K] {
 	d := &keyDecoder[K]{partDecoder: newPartDecoder(ctx, c, keySchemaHeader, fromDebezium), log: health.Logger(ctx), needsColumn: fromDebezium}
-	if usesRegistry(c) {
-		d.sample = map[K]string{}
-	}
+	d.avro, _ = d.codec.(unreadColumns)
+	d.legacy = jobcontext.From(ctx).LegacyKeys
 	return d
 }
 
@@ -54,19 +56,43 @@ func (d *keyDecoder[K]) decodeKey(r *kgo.Record) (key K, err error) {
 	if key, _, err = d.decode(r, part); err != nil {
 		return key, fmt.Errorf("key: %w", err)
 	}
-	if d.sample != nil {
-		d.compareWithSample(data, key)
+	if d.isJSON() {
+		return key, d.checkJSON(data, key)
 	}
-	if !d.isJSON() {
+	if d.warned {
 		return key, nil
 	}
-	if !d.hasKnownColumns(data) || key == *new(K) {
-		var matched bool
-		if matched, err = checkKeyColumns(data, key, d.needsColumn); matched {
-			d.columns = memberName.FindAll(bytes.Clone(data), -1)
-		}
+	err = d.checkRegistered(d.withID(r, data), key)
+	if err != nil && d.legacy {
+		d.warned = true
+		d.log.Warn("the key type lacks a column, so rows may replace each other; correct the type, and start with --fresh", "cause", err)
+		return key, nil
 	}
 	return key, err
+}
+
+// checkRegistered checks a key that a codec of a registry has decoded. Other codecs do not show their columns.
+func (d *keyDecoder[K]) checkRegistered(data []byte, key K) error {
+	switch {
+	case d.registryJSON && len(data) > 0:
+		return d.checkJSON(data[min(schemaIDSize(data[0]), len(data)):], key)
+	case d.avro != nil:
+		if column := d.avro.UnreadColumn(data); column != "" {
+			return fmt.Errorf("the key has the column %s, for which %T has no field; add a field with the tag avro:%[1]s", printable.Excerpt(column), key)
+		}
+	}
+	return nil
+}
+
+func (d *keyDecoder[K]) checkJSON(data []byte, key K) error {
+	if d.hasKnownColumns(data) && key != *new(K) {
+		return nil
+	}
+	matched, err := checkKeyColumns(data, key, d.needsColumn)
+	if matched {
+		d.columns = memberName.FindAll(bytes.Clone(data), -1)
+	}
+	return err
 }
 
 var memberName = regexp.MustCompile(`"[^"]*":`)
@@ -78,19 +104,6 @@ func (d *keyDecoder[K]) hasKnownColumns(data []byte) bool {
 	}
 	return bytes.Count(data, []byte(`":`)) == len(d.columns) &&
 		!slices.ContainsFunc(d.columns, func(name []byte) bool { return !bytes.Contains(data, name) })
-}
-
-// compareWithSample warns if two different keys of one schema decode as the same key.
-func (d *keyDecoder[K]) compareWithSample(data []byte, key K) {
-	const schemaIDEnd = 5
-	switch first, seen := d.sample[key]; {
-	case !seen && len(d.sample) < maxSampledKeys:
-		d.sample[key] = string(data)
-	case seen && first != string(data) && strings.HasPrefix(first, string(data[:min(len(data), schemaIDEnd)])):
-		d.sample = nil
-		d.log.Warn("different Kafka keys decode as the same primary key, so their rows replace each other; give the key type a field for each column, and start with --fresh",
-			"type", reflect.TypeFor[K]().String())
-	}
 }
 
 // checkKeyColumns returns an error if decoding has lost a column of a key, which would merge rows. A

@@ -14,8 +14,8 @@ import (
 )
 
 // TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
-// its key, and a tombstone or the null of JSON deletes it. A record without a key, a JSON key with a
-// member that K lacks, and a row with Debezium's placeholder for an unavailable value are undecodable.
+// its key, and a tombstone or the null of JSON deletes it. A record without a key, a JSON or Avro key with a
+// column that K lacks, and a row with Debezium's placeholder for an unavailable value are undecodable.
 // All records of a key must be in one partition. The options are those of [Source], except for the two
 // about tombstones, and [UnavailableValue].
 //

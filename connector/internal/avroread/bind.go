@@ -1,6 +1,7 @@
 package avroread
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -27,6 +28,7 @@ type binder struct {
 	warnings    []string
 	// columnOf maps the name of a field to that of its column, or to "" if it has several.
 	columnOf map[string]string
+	unread   string // the first column without a field
 	meter    *meter
 	err      error
 }
@@ -162,6 +164,7 @@ func (b *binder) bindRecord(n *node, t reflect.Type) any {
 			list[i] = object{"name": f.Name, "type": b.bind(n.children[i], f.typ, f.logical)}
 		case isStruct || t == nil:
 			b.skips = true
+			b.unread = cmp.Or(b.unread, column)
 			unused := "," + strconv.Itoa(i) // No tag can give a field this name.
 			b.noteColumn(unused, column)
 			list[i] = object{"name": unused, "type": b.bind(n.children[i], nil, "")}

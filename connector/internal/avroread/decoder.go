@@ -17,6 +17,8 @@ import (
 // Decoder decodes what one schema wrote into values of one Go type. It is safe for
 // concurrent use.
 type Decoder struct {
+	// Unread is the first column, at any depth, that has no field. It is empty if all columns have one.
+	Unread string
 	// Warnings name the fields that are not optional and have no column.
 	Warnings []string
 
@@ -37,6 +39,7 @@ func NewDecoder(s *Schema, t reflect.Type) (*Decoder, error) {
 		return nil, err
 	}
 	d := &Decoder{Warnings: b.warnings, meter: b.meter, columnOf: b.columnOf}
+	d.Unread = b.unread
 	d.meter.prepare(s.root)
 	if b.skips {
 		d.opts = []avro.Opt{avro.SkipUnknown()}

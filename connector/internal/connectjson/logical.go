@@ -75,6 +75,18 @@ func choose(t reflect.Type, what, fitting string, forms ...form) conversion {
 
 func refuse(err error) conversion { return func([]byte, []byte) ([]byte, error) { return nil, err } }
 
+// differingKey returns the conversion for a field of a key that would get another value than the same field of a row.
+func (r *Reader) differingKey(column, cause, remedy string) conversion {
+	message := cause + ", and so differs from the same column in a row, on which a join finds no partner; " + remedy + ", and start with --fresh"
+	if !r.LegacyKeys {
+		return refuse(errors.New(message))
+	}
+	if r.isNew("key " + column) {
+		r.log.Warn(message, "column", printable.Head(column, 80))
+	}
+	return nil
+}
+
 func inQuotes(convert conversion) conversion {
 	return func(dst, raw []byte) ([]byte, error) {
 		dst, err := convert(append(dst, '"'), raw)
@@ -100,9 +112,7 @@ func (r *Reader) decimalConversion(toNumber conversion, raw string, t target, co
 		}
 		return nil
 	case takesRaw && isString(t.Type) && r.isKey:
-		tell(r.log.Warn, "a string in the key gets a decimal in Base64, and so differs from the same decimal in a row, on which a join finds no partner; "+
-			"give the field a type for numbers or set decimal.handling.mode=string, and start with --fresh")
-		return nil
+		return r.differingKey(column, "a string in the key gets a decimal in Base64", "give the field a type for numbers or set decimal.handling.mode=string")
 	case takesRaw && isString(t.Type):
 		if !r.Decimals.Configured {
 			tell(r.log.Info, "a string field gets the digits of a decimal; set "+jobcontext.DecimalFormKey+"=digits to confirm that, "+

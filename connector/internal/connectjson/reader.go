@@ -16,8 +16,9 @@ const maxSchemas = 64
 
 // Reader prepares the keys or the values of records for one Go type. One goroutine uses it.
 type Reader struct {
-	// Decimals may be set before the first record.
-	Decimals jobcontext.Decimals
+	// Decimals and LegacyKeys may be set before the first record; see jobcontext.ForReader.
+	Decimals   jobcontext.Decimals
+	LegacyKeys bool
 
 	typ   reflect.Type
 	isKey bool

@@ -56,6 +56,7 @@ func read(field any, tag reflect.StructTag, isKey bool, data []byte) string {
 	var log strings.Builder
 	t := reflect.StructOf([]reflect.StructField{{Name: "V", Type: reflect.TypeOf(field).Elem(), Tag: tag}})
 	r, row := NewReader(t, isKey, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))), reflect.New(t)
+	r.LegacyKeys = true // TestKeysThatDifferFromRowsAreRefused has the other case.
 	record := r.Unwrap(data)
 	converted, err := r.Convert(record, nil)
 	if err == nil && json.Unmarshal(converted, row.Interface()) != nil {
@@ -182,7 +183,21 @@ func TestFieldsThatAcceptTheRawFormKeepIt(t *testing.T) {
 	})
 }
 
-func TestKeysKeepTheirForm(t *testing.T) {
+func TestKeysThatDifferFromRowsAreRefused(t *testing.T) {
+	for _, c := range []testCase{
+		{decimal, `"B88="`, new(string), "a type for numbers"},
+		{timeOf("MicroTime"), `7`, new(time.Duration), "use int64 for both"},
+		{timeOf("Date"), `19783`, new(codec.UnixSeconds), "time.Time for a date"},
+	} {
+		key := reflect.StructOf([]reflect.StructField{{Name: "V", Type: reflect.TypeOf(c.field).Elem()}})
+		r := NewReader(key, true, slog.New(slog.DiscardHandler))
+		if _, err := r.Convert(r.Unwrap(withColumn(c.schema, c.value)), nil); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%v: got %v, want an error with %q", key, err, c.want)
+		}
+	}
+}
+
+func TestLegacyKeysKeepTheirForm(t *testing.T) {
 	check(t, true, []testCase{
 		{decimal, `"B88="`, new(string), `warning: "B88="`},
 		{timeOf("MicroTime"), `7`, new(time.Duration), `warning: 7 `},

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/connector/internal/unixtime"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
 )
 
@@ -43,11 +42,8 @@ func (r *Reader) timeConversion(name string, t target, column string) (_ convers
 	misreads := instant && unit != 0 && unit != step || !instant && t.Type == durationType && step != time.Nanosecond
 	switch {
 	case misreads && r.isKey:
-		if r.isNew("time " + column) {
-			r.log.Warn("a field of the key gets Debezium's number in another unit than that of "+t.String()+", and so differs from the same time in a row, on which a join finds no partner; "+
-				"use int64 for both, or time.Time for a date or a timestamp and start with --fresh", "column", printable.Head(column, 80))
-		}
-		return nil, true
+		cause := "a field of the key gets Debezium's number in another unit than that of " + t.String()
+		return r.differingKey(column, cause, "use int64 for both, or time.Time for a date or a timestamp"), true
 	case !misreads && accepts(t.Type, "1", "19783", strconv.FormatInt(int64(54*365*day/step), 10)):
 		return nil, true
 	case instant:

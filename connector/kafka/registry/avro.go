@@ -165,6 +165,17 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*reader, error) {
 	return r, r.err
 }
 
+// UnreadColumn returns a column for which T has no field, given a value that the codec has decoded. It returns "" if
+// all columns have one. The table sources of package kafka call it for keys.
+func (c *avroCodec[T]) UnreadColumn(src []byte) string {
+	id, _, err := parseSchemaID(src)
+	r := (*c.readers.Load())[id]
+	if err != nil || r == nil || r.decoder == nil {
+		return ""
+	}
+	return r.decoder.Unread
+}
+
 // MarksDeletion reports whether a value that the codec has decoded has the column __deleted set to true,
 // and T has no field for it. kafka.TableSource calls it.
 func (c *avroCodec[T]) MarksDeletion(src []byte) bool {

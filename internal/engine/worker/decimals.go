@@ -27,6 +27,15 @@ func (r *Restored) decimalsFor(n *graph.Node) jobcontext.Decimals {
 	return jobcontext.Decimals{Form: cmp.Or(n.Decimals.Form, r.DecimalForm()), Configured: n.Decimals.Form != ""}
 }
 
+// hasLegacyKeys returns jobcontext.ForReader.LegacyKeys for a source. r may be nil.
+func (r *Restored) hasLegacyKeys(n *graph.Node) bool {
+	if r == nil || n.Decimals == nil {
+		return false
+	}
+	op := r.ops[n.ID]
+	return op != nil && !op.KeysChecked
+}
+
 func (r *Restored) findDecimalForm(g *graph.Graph) string {
 	for _, op := range r.meta.Operators {
 		if op.DecimalForm != "" {

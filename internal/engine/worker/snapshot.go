@@ -251,7 +251,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, node *graph.Node, p
 		op.Table = new(p.Table)
 	}
 	if node.Decimals != nil {
-		op.DecimalForm = s.decimals.Form
+		op.DecimalForm, op.KeysChecked = s.decimals.Form, !s.legacyKeys
 	}
 	if f, ok := node.BodyIn(s.worker.cfg.Plan.JSONForm).(stage.RestoreNoter); ok {
 		op.JSONMembers = f.JSONMembers()

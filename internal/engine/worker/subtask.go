@@ -80,6 +80,8 @@ type Subtask struct {
 	opening  opening
 	// decimals is the zero value unless the stage begins with a source of upserts.
 	decimals jobcontext.Decimals
+	// legacyKeys is jobcontext.ForReader.LegacyKeys.
+	legacyKeys bool
 	// writers are the goroutines that write snapshots.
 	writers sync.WaitGroup
 }
@@ -213,8 +215,10 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	}
 	if n.Role == graph.Source {
 		s.decimals = sub.From.decimalsFor(n)
+		s.legacyKeys = sub.From.hasLegacyKeys(n)
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) {
 			v.Decimals, v.TracksBacklog = s.decimals, c.Backlog != graph.LoadIgnored
+			v.LegacyKeys = s.legacyKeys
 		})
 		c.AssignerFeedsEventTime = w.assignerFeedsEventTime(n)
 		c.Frontier = sub.Frontier

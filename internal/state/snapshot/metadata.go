@@ -161,6 +161,8 @@ type Operator struct {
 	Input string `json:"input,omitempty"`
 	// DecimalForm is the jobcontext.Decimals.Form of a source of upserts. It is empty in snapshots up to d5441e0d.
 	DecimalForm string `json:"decimal_form,omitempty"`
+	// KeysChecked is true for a source of upserts, unless it has jobcontext.ForReader.LegacyKeys.
+	KeysChecked bool `json:"keys_checked,omitempty"`
 	// Acknowledgments is empty unless the operator is a source that cannot read acknowledged input again.
 	Acknowledgments Acknowledgments `json:"acknowledgments,omitempty"`
 	// Committables lists the committables that are not known to be committed, including those of

@@ -14,12 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sr"
-	"github.com/twmb/franz-go/pkg/sr/srfake"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka"
-	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -85,21 +82,6 @@ func TestPlainRowsThatWouldBeMisreadAreRefused(t *testing.T) {
 		rows.put(kgo.KeyStringRecord(c[0], c[1]))
 		_, err := rows.read(codec.JSON[primaryKey](), kafka.Earliest())
 		expect.Error(t, err, "at offset 2", c[2])
-	}
-}
-
-func TestWarningAboutMergedAvroKeys(t *testing.T) {
-	t.Parallel()
-	rows, fake := newTopic(t, "compact"), srfake.New()
-	defer fake.Close()
-	fake.SeedSchema("rows-key", 1, 1, sr.Schema{Schema: `{"type":"record","name":"Key","fields":[{"name":"id","type":"int"},{"name":"tenant","type":"int"}]}`})
-	r, err := registry.New(sr.URLs(fake.URL()))
-	expect.NoError(t, err)
-	keys, err := registry.Avro[primaryKey](r)
-	expect.NoError(t, err)
-	for _, tenant := range []byte{2, 2, 4} {
-		rows.put(&kgo.Record{Key: []byte{0, 0, 0, 0, 1, 2, tenant}})
-		rows.wantWarning(keys, kafka.Earliest(), "the same primary key", tenant == 4)
 	}
 }
 
