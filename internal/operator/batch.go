@@ -44,7 +44,9 @@ type batch struct {
 	// keys and hashes are those of the whole batch.
 	keys   erased.Slice
 	hashes []uint32
-	ahead  heap.Lookahead
+	// times is the argument of BeginKeys.
+	times []int64
+	ahead heap.Lookahead
 	// records is the first of the records, each of recordSize bytes, or nil without ShowRecords.
 	records    unsafe.Pointer
 	recordSize uintptr
@@ -78,6 +80,7 @@ func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) err
 	b := &k.batch
 	b.keys = keys
 	b.hashes = hashes
+	b.times = times
 	k.beginStrings()
 	// Overdue timers fire for the bound keys before the first record, so such a batch cannot be bound in chunks.
 	overdue := times != nil && k.due.overdue()
@@ -240,6 +243,7 @@ func (k *Keyed) EndBatch() {
 	b.entries = nil
 	b.keys = erased.Slice{}
 	b.hashes = nil
+	b.times = nil
 	b.records = nil
 	k.store.Release()
 	k.store, k.Cursor.P, k.unbound = k.main, nil, erased.Ref{}

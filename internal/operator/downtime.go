@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -12,6 +13,9 @@ import (
 // have shown them. So the downtime does not count toward the age of a value until they are processed. A snapshot from
 // before then stores the downtime for the next restore. Time in which the job runs always counts, so a job that never
 // catches up has no more state than a continuous one.
+//
+// For a record or a timer, the downtime does count up to its own time. If a price expires at 12:00 while the job is down,
+// an order of 11:59 finds it, and an order of 12:01 does not.
 
 // downtimeHold is the state of that hold in one subtask. The zero value holds nothing.
 type downtimeHold struct {
@@ -22,6 +26,8 @@ type downtimeHold struct {
 	// awaitsTimers is true after the backlog, while event timers up to the time backlogEnd have yet to fire.
 	awaitsTimers bool
 	backlogEnd   int64
+	// inTimer is true during Keyed.OnTimer.
+	inTimer bool
 }
 
 // HasTTL implements graph.Expirer.
@@ -40,7 +46,26 @@ func (k *Keyed) holdExpiry() {
 	if k.Context.AfterBacklog(k.backlogProcessed) {
 		k.downtime = downtimeHold{spans: r.Downtimes, open: true}
 		k.Cursor.Hold = r.Downtimes
+		k.Cursor.Moment = k.moment
 	}
+}
+
+// moment implements entry.Cursor.Moment. A record is not written before its event time, unless its clock is wrong.
+func (k *Keyed) moment() int64 {
+	current := &k.Context.Current
+	inRecord := k.running == keyedCode && !current.InTimer && uint(current.Index) < uint(len(k.batch.times))
+	at := int64(math.MinInt64)
+	switch {
+	case k.downtime.inTimer:
+		at = current.Timer
+	case inRecord:
+		at = k.batch.times[current.Index]
+	}
+	now := k.Cursor.Now
+	if at > now && at-now > splittime.MaxAheadAt(now, nil) { // A time in the future says nothing about the downtime.
+		return math.MinInt64
+	}
+	return at
 }
 
 // endDowntime precedes records and timers.
@@ -74,7 +99,7 @@ func (k *Keyed) releaseExpiry() {
 		}
 	}
 	k.downtime = downtimeHold{}
-	k.Cursor.Hold = nil
+	k.Cursor.Hold, k.Cursor.Moment = nil, nil
 }
 
 // storedDowntimes returns the value of snapshot.Subtask.Downtimes.

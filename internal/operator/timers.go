@@ -118,14 +118,14 @@ func (k *Keyed) fireTimer(at int64) error {
 	k.store.loadKey(k.timerKey)
 	k.Context.Current.Timer = at
 	if k.guard == nil {
-		return k.OnTimer(k.timerKey, k.domain, at)
+		return k.callTimer(at)
 	}
 	newest := k.Watermark
 	if k.domain == entry.EventTime {
 		k.Watermark = k.due.firing(at, newest)
 	}
 	k.guard.firing = at
-	err := k.OnTimer(k.timerKey, k.domain, at)
+	err := k.callTimer(at)
 	k.requireIntact()
 	k.Watermark = newest
 	if err != nil {
@@ -135,6 +135,14 @@ func (k *Keyed) fireTimer(at int64) error {
 		return k.FailKey(err)
 	}
 	return nil
+}
+
+// callTimer tells the operator's accesses from those of the store, which loads and sweeps other keys between two timers.
+func (k *Keyed) callTimer(at int64) error {
+	k.downtime.inTimer = true
+	err := k.OnTimer(k.timerKey, k.domain, at)
+	k.downtime.inTimer = false
+	return err
 }
 
 // fireOverdue fires the overdue event timers of the bound keys, whose records have these times.

@@ -164,7 +164,7 @@ func (c *Single) expired(p entry.Ptr, now int64) bool {
 	if c.Place.Class == Bytes {
 		value = memory.ByteStringAt(c.Slot(p)).Bytes(c.Cursor.Arena)
 	}
-	return c.TTL.expiredUnder(c.Cursor.Hold, at, now, value)
+	return !c.TTL.isHeld(at, now, value)
 }
 
 func (c *Single) expire(p entry.Ptr, a *memory.Arena, now int64) {

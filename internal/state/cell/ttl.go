@@ -18,10 +18,19 @@ func (t *TTL) On() bool { return t.Millis != 0 }
 
 // expired reports whether a value last accessed at time at has expired at now. Only the stage's goroutine may call it.
 func (t *TTL) expired(at, now int64) bool {
-	return at <= now-t.Millis && t.expiredUnder(t.cursor.Hold, at, now, nil)
+	return at <= now-t.Millis && !t.isHeld(at, now, nil)
 }
 
-// expiredUnder is like expired, for any goroutine. hold may be nil, and value is as in entry.Hold.
+// isHeld reports whether the cursor keeps a value whose time has run out on the wall clock. value is as in entry.Hold.
+func (t *TTL) isHeld(at, now int64, value []byte) bool {
+	c := t.cursor
+	if c.Hold == nil || !c.Hold.Keeps(at, t.Millis, now, value) {
+		return false
+	}
+	return c.Moment == nil || c.Moment() < at+t.Millis
+}
+
+// expiredUnder is like expired, for cleanup on any goroutine. hold may be nil, and value is as in entry.Hold.
 func (t *TTL) expiredUnder(hold entry.Hold, at, now int64, value []byte) bool {
 	if at > now-t.Millis {
 		return false

@@ -159,6 +159,9 @@ type Cursor struct {
 	Now int64
 	// Hold is nil unless expiry is delayed. The operator may replace it between batches.
 	Hold Hold
+	// Moment may be set with Hold. It returns the time at which a continuous job would at the earliest have made the
+	// current access, or math.MinInt64. Hold does not keep a value from an access for which it had already expired.
+	Moment func() int64
 	// Timers registers timers of the current key; nil if the operator
 	// declared none.
 	Timers Timers

@@ -128,9 +128,11 @@ func TestWatermarkBoundsTheKeysOfALongBacklog(t *testing.T) {
 func TestDedupeForgetsInScheduledRuns(t *testing.T) {
 	virtually(t, func(l *life) {
 		l.build = func(j *stream.Job) stream.Stream[string] { return dedupe(l.in.Stream(j, "in", bounded)) }
-		l.scheduledRuns(now("a"), now("a"), now("b"))
+		first := time.Now().UnixMilli()
+		original := func(key string) event { return event{key, first} }
+		l.scheduledRuns(original, "a", "a", "b")
 		l.want("a", "b")
-		l.scheduledRuns(event{"a", time.Now().Add(-3 * time.Hour).UnixMilli()})
+		l.scheduledRuns(original, "a")
 		l.want("a", "b", "a")
 	})
 }
@@ -160,7 +162,7 @@ func TestGoldenSnapshot(t *testing.T) {
 			l.start(restoring(path))
 			pass(time.Minute)
 			l.stop()
-			want = append(want, "a", "a 3 3 3", "a 4 4 4")
+			want = append(want, "a", "a 3 3 3", "a 4 2 2") // The first two elements have expired for the last record.
 			l.want(want...)
 		}
 	})

@@ -17,6 +17,8 @@ import (
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
 )
 
 // counter counts the records of a key in three kinds of state. Its results look like "a 2 2 2".
@@ -44,6 +46,9 @@ func (l *life) counting(j *stream.Job) stream.Stream[string] {
 	return stream.Process(stream.KeyBy(slowly(l.in.Stream(j, "in", bounded)), event.key), "op", newCounter)
 }
 
+// early returns a record that was written soon after the end of firstRun, an hour ago.
+func early(key string) event { return event{key, time.Now().Add(-time.Hour).UnixMilli()} }
+
 // firstRun lets the job process records, and then keeps it down for an hour.
 func (l *life) firstRun(records ...event) {
 	l.Helper()
@@ -57,7 +62,7 @@ func TestBacklogFindsTheStateAndLaterRecordsDoNot(t *testing.T) {
 	virtually(t, func(l *life) {
 		l.build = l.counting
 		l.firstRun(now("a"), now("b"))
-		l.in.Push(append(backlog(time.Minute), now("a"))...)
+		l.in.Push(append(backlog(time.Minute), early("a"))...)
 		l.start()
 		pass(time.Minute)
 		l.wantKeys(l.savepoint(), "a")
@@ -68,11 +73,39 @@ func TestBacklogFindsTheStateAndLaterRecordsDoNot(t *testing.T) {
 	})
 }
 
+// The cleanup that follows the record of b must not remove the values of c.
+func TestBacklogFindsOnlyWhatHadNotExpiredAtItsTime(t *testing.T) {
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.firstRun(now("a"), now("b"), now("c"), now("d"))
+		wrongClock := event{"d", time.Now().Add(time.Hour).UnixMilli()}
+		l.in.Push(early("a"), now("b"), now(filler), early("c"), wrongClock)
+		l.start(runner.WithParallelism(1))
+		l.want("a 1 1 1", "b 1 1 1", "c 1 1 1", "d 1 1 1", "a 2 2 2", "b 1 1 1", "c 2 2 2", "d 2 2 2")
+	})
+}
+
+func TestLatestJoinFindsNoExpiredValue(t *testing.T) {
+	virtually(t, func(l *life) {
+		prices := streamtest.NewSource[event](l.T)
+		l.build = func(j *stream.Job) stream.Stream[string] {
+			orders := stream.KeyBy(l.in.Stream(j, "in", bounded), event.key)
+			both := stream.Connect(orders, stream.KeyBy(prices.Stream(j, "prices", watermark.NoEventTime[event]()), event.key))
+			return stream.LatestJoin(both, "op", ttl, func(order, _ event) string { return order.Key })
+		}
+		prices.Push(now("a"), now("b"))
+		l.firstRun()
+		l.in.Push(early("a"), now("b"))
+		l.start()
+		l.want("a")
+	})
+}
+
 func TestSnapshotInTheBacklogKeepsTheState(t *testing.T) {
 	virtually(t, func(l *life) {
 		l.build = l.counting
 		l.firstRun(now("a"))
-		l.in.Push(append(backlog(5*time.Minute), now("a"))...)
+		l.in.Push(append(backlog(5*time.Minute), early("a"))...)
 		for parallelism := range 2 {
 			l.start(runner.WithParallelism(3 - parallelism))
 			l.stop()
@@ -109,7 +142,7 @@ func TestEditedSavepointKeepsTheDowntime(t *testing.T) {
 		s, err := savepoint.Open(l.Context(), path)
 		expect.NoError(l, err)
 		expect.NoError(l, savepoint.From(s).Write(l.Context(), edited))
-		l.in.Push(now("a"))
+		l.in.Push(early("a"))
 		l.start(restoring(edited), runner.WithOption("execution.checkpointing.dir", l.TempDir()))
 		l.want("a 1 1 1", "a 2 2 2")
 	})
@@ -127,7 +160,7 @@ func TestBuiltInOperatorsKeepTheirState(t *testing.T) {
 			return stream.RunningAggregate(in, "op", agg.Count[event](), show, stream.TimeToLive(ttl))
 		}
 		l.firstRun(now("a"), now("b"))
-		l.in.Push(now("a"))
+		l.in.Push(early("a"))
 		l.start()
 		l.push(now("b"))
 		l.want("a1", "b1", "a2", "b1")
@@ -138,10 +171,11 @@ func TestBuiltInOperatorsKeepTheirState(t *testing.T) {
 type reminder struct {
 	seen   state.Value[bool]
 	timers state.Timers
+	after  time.Duration
 }
 
 func (r *reminder) Process(_ *stream.Ctx[string, string], e event) error {
-	return errors.Join(r.seen.Set(true), r.timers.Set(e.time().Add(ttl/2)))
+	return errors.Join(r.seen.Set(true), r.timers.Set(e.time().Add(r.after)))
 }
 
 func (r *reminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
@@ -154,21 +188,23 @@ func (r *reminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
 
 func TestOverdueTimerFindsItsState(t *testing.T) {
 	for name, timers := range map[string]func(*state.Registry) state.Timers{"processing": state.ProcessingTimers, "event": state.EventTimers} {
-		newReminder := func(r *state.Registry) *reminder {
-			return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), timers(r)}
-		}
-		t.Run(name, func(t *testing.T) {
-			virtually(t, func(l *life) {
-				l.build = func(j *stream.Job) stream.Stream[string] {
-					return stream.Process(stream.KeyBy(l.in.Stream(j, "in", bounded), event.key), "op", newReminder)
-				}
-				l.firstRun(now("a"))
-				l.in.Push(now("b"))
-				l.start()
-				l.want("a")
-				l.wantKeys(l.savepoint(), "b")
+		for after, want := range map[time.Duration][]string{ttl / 2: {"a"}, 2 * ttl: nil} {
+			newReminder := func(r *state.Registry) *reminder {
+				return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), timers(r), after}
+			}
+			t.Run(fmt.Sprint(name, after), func(t *testing.T) {
+				virtually(t, func(l *life) {
+					l.build = func(j *stream.Job) stream.Stream[string] {
+						return stream.Process(stream.KeyBy(l.in.Stream(j, "in", bounded), event.key), "op", newReminder)
+					}
+					l.firstRun(now("a"))
+					l.in.Push(now("b"))
+					l.start()
+					l.want(want...)
+					l.wantKeys(l.savepoint(), "b")
+				})
 			})
-		})
+		}
 	}
 }
 
@@ -184,7 +220,7 @@ func TestTimerOfADelayedWatermarkFindsItsState(t *testing.T) {
 			in := stream.From(j, "in", file.Source(dir, file.JSONLines[event](), file.Watch(time.Second)), bounded)
 			kept := stream.Filter(in, func(e event) bool { return e.Key != filler })
 			return stream.Process(stream.KeyBy(kept, event.key), "op", func(r *state.Registry) *reminder {
-				return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), state.EventTimers(r)}
+				return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), state.EventTimers(r), ttl / 2}
 			})
 		}
 		write(now("a"))
@@ -196,10 +232,10 @@ func TestTimerOfADelayedWatermarkFindsItsState(t *testing.T) {
 }
 
 // scheduledRuns makes hourly runs, each with one record.
-func (l *life) scheduledRuns(records ...event) {
+func (l *life) scheduledRuns(record func(key string) event, keys ...string) {
 	l.Helper()
-	for _, e := range records {
-		l.in.Push(e)
+	for _, key := range keys {
+		l.in.Push(record(key))
 		l.start(runner.WithOption("execution.until-caught-up", "true"))
 		expect.NoError(l, l.running.Wait())
 		pass(time.Hour)
@@ -209,7 +245,12 @@ func (l *life) scheduledRuns(records ...event) {
 func TestStateOfScheduledRunsExpires(t *testing.T) {
 	virtually(t, func(l *life) {
 		l.build = l.counting
-		l.scheduledRuns(now("a"), now("a"), now("b"), now("a"))
+		l.scheduledRuns(early, "a", "a", "b", "a")
 		l.want("a 1 1 1", "a 2 2 2", "b 1 1 1", "a 1 1 1")
+	})
+	virtually(t, func(l *life) {
+		l.build = l.counting
+		l.scheduledRuns(now, "a", "a", "a")
+		l.want("a 1 1 1", "a 1 1 1", "a 1 1 1")
 	})
 }
