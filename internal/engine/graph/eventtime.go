@@ -83,8 +83,11 @@ func (v *validation) eventTime(n *Node) {
 	if len(origins) > 0 && !slices.ContainsFunc(origins, takesPart) {
 		v.at(n, "it has windows or event timers, but all its sources use watermark.NoEventTime: give %s a strategy such as watermark.Bounded", origins[0].DescribeOrigin())
 	}
+	if n.Intended || n.Windows != nil && n.Windows.FiresAlone {
+		return
+	}
 	for _, s := range origins {
-		if s.EventTime == HoldsForever && !n.Intended {
+		if s.EventTime == HoldsForever {
 			v.at(n, "its windows and event timers never fire, because %s. If they are meant to fire only when the job is "+
 				"drained, pass it stream.Intended()", whyNoWatermarks(s))
 		}

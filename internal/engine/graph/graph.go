@@ -152,6 +152,8 @@ type Windows struct {
 	Lateness time.Duration
 	// Triggered is true if the windows may fire before their end.
 	Triggered bool
+	// FiresAlone is true if the trigger may fire without a watermark.
+	FiresAlone bool
 	// Refires is true if a window is known to emit results that replace its earlier ones.
 	Refires bool
 	// SelectsResults is true for stream.ProcessWindow, whose function has state and knows the timing of a firing. It may

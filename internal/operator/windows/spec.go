@@ -51,7 +51,9 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 	if s.SkipUnchanged {
 		c.Describe("skips unchanged", true)
 	}
-	c.Windows = &graph.Windows{Assigner: w, Lateness: s.Lateness, Triggered: s.Trigger != nil, Refires: s.Refires()}
+	c.Windows = &graph.Windows{
+		Assigner: w, Lateness: s.Lateness, Triggered: s.Trigger != nil, FiresAlone: s.FiresAlone(), Refires: s.Refires(),
+	}
 	kind := w.Spec()
 	if kind.EventTime() {
 		c.EventTime, c.KeepsWindowsClosed = graph.UsesEventTime, c.TakeFlag("KeepWindowsClosed")

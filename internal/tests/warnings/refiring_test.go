@@ -213,6 +213,9 @@ func TestWindowsWithoutWatermarksNeedToBeIntended(t *testing.T) {
 		})
 	}
 	wantRefusal(t, refusal(nil), "never fire", "add watermark.Bounded(")
+	wantRefusal(t, refusal(nil, stream.Trigger(window.EarlyEventTime(time.Second))), "never fire")
+	wantRefusal(t, refusal(nil, stream.Trigger(window.EarlyProcessingTime(time.Second))))
+	wantRefusal(t, refusal(nil, stream.Trigger(window.CountTrigger(10))))
 	wantRefusal(t, refusal(nil, stream.Intended()))
 	wantRefusal(t, refusal([]watermark.Strategy[event]{watermark.Bounded(time.Second, timeOf)}))
 }

@@ -123,6 +123,11 @@ func (c *Config) Refires() bool {
 // with windows of any kind.
 func (c *Config) FiresEarlyInEventTime() bool { return c.hasIntervalTrigger(window.EarlyEventTime) }
 
+// FiresAlone reports whether the trigger may fire without a watermark. A trigger of the user may.
+func (c *Config) FiresAlone() bool {
+	return c.Trigger != nil && !isTrigger(c.Trigger, window.EventTimeTrigger()) && !c.FiresEarlyInEventTime()
+}
+
 // isTrigger reports whether t is the built-in trigger known, within any number of window.Purging. The
 // Kind alone does not tell, because a trigger inherits it from one that it embeds.
 func isTrigger(t, known window.Trigger) bool {
