@@ -59,7 +59,7 @@ func newBroadcastStates(r *worker.Restored, n *graph.Node) (states []string) {
 // newValues is newBroadcastStates for a join that stores values, or an operator that begins a table.
 func newValues(r *worker.Restored, n *graph.Node) []string {
 	switch {
-	case r.Operator(n.ID) != nil, isLoadedAnew(r, n):
+	case r.Operator(n.ID) != nil, isLoadedBySource(r, n):
 	case n.StoresValues:
 		return []string{"the state with its values"}
 	case n.BeginsTable():
@@ -68,8 +68,8 @@ func newValues(r *worker.Restored, n *graph.Node) []string {
 	return nil
 }
 
-// isLoadedAnew reports whether n is a new table whose source delivers all its rows, as that of PostgreSQL does.
-func isLoadedAnew(r *worker.Restored, n *graph.Node) bool {
+// isLoadedBySource reports whether n is a new table whose source delivers all its rows, as that of PostgreSQL does.
+func isLoadedBySource(r *worker.Restored, n *graph.Node) bool {
 	return n.Storage.Reloadable != "" && r.Operator(n.ID) == nil
 }
 
@@ -103,7 +103,7 @@ func resumedValueSources(r *worker.Restored, lookup *graph.Node) (names []string
 	}
 	for i := 0; i < len(upstream); i++ {
 		n := upstream[i]
-		if isLoadedAnew(r, n) {
+		if isLoadedBySource(r, n) {
 			continue
 		}
 		stored := r.Operator(n.ID) != nil

@@ -73,7 +73,7 @@ func Combine(splits []Split) int64 {
 	return min(lowest, highest)
 }
 
-// CombineAhead returns the waiting times of saved splits whose records are distributed anew, or nil. They apply only if no
+// CombineAhead returns the waiting times of saved splits whose records are redistributed, or nil. They apply only if no
 // active split has a watermark from correct records, because that split would hold event time.
 func CombineAhead(splits []Split) (all *Ahead) {
 	for _, s := range splits {

@@ -145,22 +145,22 @@ func (s *Tracker) HasAhead() bool { return s.ahead.waiting.Len() > 0 || s.ahead.
 
 // ReleaseAhead lets the times that were ahead count once the clock has reached them. Call it between Tick and Advance, and
 // only if OnBatch has seen all records that the reader has returned. wall is the wall clock in milliseconds. The records
-// that were written before readUpTo are known to have been read; it is None if the caller does not know such a time.
-func (s *Tracker) ReleaseAhead(wall, readUpTo int64) {
+// that were written before readUntil are known to have been read; it is None if the caller does not know such a time.
+func (s *Tracker) ReleaseAhead(wall, readUntil int64) {
 	if f := s.ahead.finished; f != nil && s.Len() == 0 {
 		_, watermark := f.release(wall)
 		s.advanced = s.advanced || watermark > s.finished
 		s.finished = max(s.finished, watermark)
 	}
 	n := s.ahead.waiting.Len()
-	if n == 0 || readUpTo == None && !s.ahead.passes.Due(n) {
+	if n == 0 || readUntil == None && !s.ahead.passes.Due(n) {
 		return
 	}
 	for channel, sp := range s.ahead.waiting.All() {
 		if !sp.ahead.waits {
 			s.ahead.waiting.Delete(channel)
 		} else if sp.ahead.times.isDue(wall) {
-			s.releaseTimes(sp, min(wall, max(readUpTo, s.clockOf(sp, wall))))
+			s.releaseTimes(sp, min(wall, max(readUntil, s.clockOf(sp, wall))))
 		}
 	}
 }

@@ -12,6 +12,19 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// cutsWorker allows one restart, and returns the flag that cuts off a worker at its next event.
+func (f *fixture) cutsWorker() *atomic.Bool {
+	var cut atomic.Bool
+	f.host.Restarts = 1
+	f.host.Inject = func(testhost.Event) testhost.Fault {
+		if cut.Swap(false) {
+			return testhost.CutWorker
+		}
+		return testhost.None
+	}
+	return &cut
+}
+
 // Each of the three readers has one split in the order of time, so any mixing of their records makes some late.
 func TestScalingTheVertexOfAnAssignerDropsNothing(t *testing.T) {
 	for _, byVertex := range [][]int{{3, 1, 2}, {3, 2, 2}, {3, 5, 2}, {3, 2, 4, 2}, {3, 4, 1, 2}} {
@@ -26,14 +39,7 @@ func TestScalingTheVertexOfAnAssignerDropsNothing(t *testing.T) {
 					}
 					return sum(stream.AssignEventTime(s, "time", inOrder()))
 				})
-				var cut atomic.Bool
-				f.host.Restarts = 1
-				f.host.Inject = func(testhost.Event) testhost.Fault {
-					if cut.Swap(false) {
-						return testhost.CutWorker
-					}
-					return testhost.None
-				}
+				cut := f.cutsWorker()
 				e := f.start()
 				in.release(1500)
 				e.awaitRows(sums, keys)
@@ -56,14 +62,7 @@ func TestAssignerKeepsSplitsApartThroughARestart(t *testing.T) {
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		return sum(stream.AssignEventTime(stream.From(j, "in", in), "time", inOrder()))
 	})
-	var cut atomic.Bool
-	f.host.Restarts = 1
-	f.host.Inject = func(testhost.Event) testhost.Fault {
-		if cut.Swap(false) {
-			return testhost.CutWorker
-		}
-		return testhost.None
-	}
+	cut := f.cutsWorker()
 	e := f.start()
 	in.release(3500)
 	e.awaitRows(sums, keys)

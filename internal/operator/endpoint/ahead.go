@@ -66,11 +66,11 @@ func releaseAhead(c *stage.Context, splits *splittime.Tracker, clock *pollClock,
 	if !splits.HasAhead() {
 		return
 	}
-	readUpTo := watermark.None
+	readUntil := watermark.None
 	if backlogRead {
-		readUpTo = clock.start.UnixMilli()
+		readUntil = clock.start.UnixMilli()
 	}
-	splits.ReleaseAhead(c.Now(), readUpTo)
+	splits.ReleaseAhead(c.Now(), readUntil)
 }
 
 // aheadCount reports the records that were ahead.
