@@ -66,3 +66,15 @@ func (p *Plan) NeededTimeOrigins() map[*Node]bool {
 	}
 	return needed
 }
+
+// AwaitedSources returns the sources for whose discoveries an operator or a sink waits, through their own watermarks or
+// those of an assigner.
+func (p *Plan) AwaitedSources() map[*Node]bool {
+	awaited := map[*Node]bool{}
+	for origin := range p.NeededTimeOrigins() {
+		for _, source := range origin.Sources() {
+			awaited[source] = true
+		}
+	}
+	return awaited
+}

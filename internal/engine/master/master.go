@@ -118,7 +118,7 @@ type Source struct {
 func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 	m.links.Store(&links)
 	m.enumerators = map[string]*enumerator{}
-	neededOrigins := m.plan.NeededTimeOrigins()
+	awaited := m.plan.AwaitedSources()
 	for _, s := range m.plan.Stages {
 		n := s.Head()
 		if n.ReplacesEventTime() {
@@ -134,7 +134,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID].sourceStart = m.sourceStart(n, sources[n.ID])
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
 			m.enumerators[n.ID].attempt = m.attempt
-			m.enumerators[n.ID].feedsEventTime = neededOrigins[n]
+			m.enumerators[n.ID].feedsEventTime = awaited[n]
 			m.enumerators[n.ID].discardLabel = m.cfg.Graph.DiscardLabel
 			m.enumerators[n.ID].options = m.cfg.Checkpoint
 			m.enumerators[n.ID].checkpoint = func() { m.requestCheckpoint(m.enumerators[n.ID]) }

@@ -1,6 +1,9 @@
 package stage
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+)
 
 // A TimeAssigner keeps a watermark for each split of its sources if no shuffle lies between them. Records do not carry
 // their split. Instead, the element Splits travels between the batches. It names the split of the following records,
@@ -11,7 +14,11 @@ type SplitChange struct {
 	// ID is unique among the splits that reach a subtask, and the same in each run.
 	ID    string
 	State SplitState
+	// At is set only with SplitsDiscovered.
+	At int64
 }
+
+func (c SplitChange) isDiscovery() bool { return c.State == SplitsDiscovered }
 
 // SplitState is the subject of a SplitChange.
 type SplitState uint8
@@ -27,6 +34,9 @@ const (
 	SplitBacklog
 	// SplitFinished follows the last record of the split.
 	SplitFinished
+	// SplitsDiscovered has the ID of Context.UnknownSplits. The subtask of the source has announced all its splits with
+	// records from before At, a time of the wall clock in milliseconds. It is math.MaxInt64 if no split can follow.
+	SplitsDiscovered
 )
 
 // SplitRoutes has the channels of a task on which Splits travels.
@@ -67,7 +77,7 @@ func (t *Task) receiveSplits(ch int, changes []SplitChange) error {
 	for _, c := range changes {
 		switch {
 		case c.State != SplitRead:
-			news = append(news, SplitChange{in.Prefix + c.ID, c.State})
+			news = append(news, SplitChange{ID: in.Prefix + c.ID, State: c.State, At: c.At})
 		case c.ID == "":
 			in.reading = ""
 		default:
@@ -83,7 +93,7 @@ func (t *Task) receiveSplits(ch int, changes []SplitChange) error {
 
 // unheardSplits returns the change that stands for the inputs which have yet to announce their splits.
 func (t *Task) unheardSplits() SplitChange {
-	change := SplitChange{t.Contexts[0].UnknownSplits(), SplitFinished}
+	change := SplitChange{ID: t.Contexts[0].UnknownSplits(), State: SplitFinished}
 	for _, in := range t.Splits.Inputs {
 		if in.Carries && !in.heard {
 			change.State = SplitUnread
@@ -102,7 +112,7 @@ func (t *Task) switchSplit(ch int) error {
 		return nil
 	}
 	t.readingSplit = in.reading
-	return t.applySplits([]SplitChange{{in.reading, SplitRead}})
+	return t.applySplits([]SplitChange{{ID: in.reading, State: SplitRead}})
 }
 
 // applySplits takes changes in their order with the input of the first operator.
@@ -115,6 +125,7 @@ func (t *Task) applySplits(changes []SplitChange) error {
 		return nil
 	case t.assigner != nil:
 		t.assigner.ChangeSplits(changes)
+		t.assigner.changed = t.assigner.changed || slices.ContainsFunc(changes, SplitChange.isDiscovery)
 	}
 	return t.passSplits(changes)
 }

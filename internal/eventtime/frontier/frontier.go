@@ -108,6 +108,7 @@ type Frontier struct {
 	// lastReader is a subtask that is reading or, if none is, the last one that was.
 	lastReader    int
 	feedsAssigner bool
+	discoveries   discoveries
 }
 
 // New returns the frontier of a source with the given number of subtasks.
@@ -155,6 +156,7 @@ func (f *Frontier) Send(subtask int, mayAddSplits bool) (seq int64) {
 	m.earlier, m.last = m.unreported(), unlimited
 	if mayAddSplits {
 		m.last = f.sending
+		f.discoveries.sentAt = time.Now()
 	}
 	m.sent++
 	return m.sent
@@ -264,7 +266,7 @@ func (f *Frontier) Discovers() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.discovers = true
-	return f.wanted
+	return f.wanted || f.feedsAssigner
 }
 
 // Round is one discovery.
@@ -291,6 +293,7 @@ func (f *Frontier) Done(r Round) {
 		f.last.done = f.last.done || r.last
 		f.update()
 	}
+	f.finishForAssigners(r)
 }
 
 type contextKey struct{}

@@ -46,6 +46,7 @@ func (f *Frontier) Views() []View {
 	for i, m := range f.members {
 		v.Seq = m.Seq
 		v.Progress.Relieved = f.lastReader != i
+		v.Progress.Sent = m.sent
 		views[i] = v
 	}
 	return views
@@ -144,7 +145,7 @@ func (r *Replica) flushLocked() {
 func (r *Replica) Update(v View) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	isNew := v.Released != r.view.Released || v.Idle != r.view.Idle
+	isNew := v.Released != r.view.Released || v.Idle != r.view.Idle || v.Progress.Discovered != r.view.Progress.Discovered
 	if isNew && r.wake != nil {
 		r.wake() // The subtask takes the lock before it reads the view.
 	}

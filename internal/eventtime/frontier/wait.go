@@ -53,13 +53,6 @@ func (f *Frontier) Followed() bool {
 	return f.followed
 }
 
-// FeedsAssigner records that the records of the source reach an operator that assigns event time.
-func (f *Frontier) FeedsAssigner() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.feedsAssigner = true
-}
-
 // assignerSettles is the time in which waiting subtasks become idle, which takes a second, and the assigner of the last
 // reader emits its watermark.
 const assignerSettles = 2 * time.Second
@@ -93,6 +86,9 @@ type Progress struct {
 	Folder Folder `json:",omitzero"`
 	// Started is true once the enumerator has started. No event time is released before that.
 	Started bool
+	// Discovered is a time of the wall clock in milliseconds. All splits with records from before it are among the first
+	// Sent events of their subtasks. It is 0 if no such time is known, and math.MaxInt64 if the source does not discover.
+	Discovered, Sent int64 `json:",omitzero"`
 }
 
 // Progress returns the progress of the source, as a subtask sees it.
@@ -101,11 +97,15 @@ func (f *Frontier) Progress(subtask int) Progress {
 	defer f.mu.Unlock()
 	p := f.progressLocked()
 	p.Relieved = f.lastReader != subtask
+	p.Sent = f.members[subtask].sent
 	return p
 }
 
 func (f *Frontier) progressLocked() Progress {
 	p := Progress{Reached: f.reached, Floor: none, Folder: f.folder, Started: f.started, Quiet: !f.idleSince.IsZero() && !f.inFlight()}
+	if f.feedsAssigner {
+		p.Discovered = f.discovered()
+	}
 	for _, m := range f.members {
 		p.Floor = max(p.Floor, m.Floor)
 		p.Assigned = p.Assigned || m.left || m.Wait == NotWaiting

@@ -44,7 +44,9 @@ type channel struct {
 	owed int32
 	// saysIdle is the last status that the channel has delivered.
 	saysIdle bool
-	state    state
+	// rests is true between the notices Rests and Reads of the channel's producer.
+	rests bool
+	state state
 }
 
 func (ch *channel) isIdle() bool { return ch.saysIdle && ch.owed == 0 }
@@ -154,6 +156,7 @@ func (c *Combiner) recompute() {
 	var lowest, highestIdle *channel
 	var in [ended + 1]int
 	c.tied = 0
+	c.raiseResting()
 	for i := range c.edges {
 		c.edges[i].highest = none
 	}

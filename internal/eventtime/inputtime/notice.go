@@ -32,6 +32,10 @@ const (
 	// Stored means that a subtask of an assigner had the watermark Millis in the restored snapshot, but that the
 	// assigner resumes from a lower one.
 	Stored
+	// Rests means that no split counts in the subtask of an assigner, and Reads ends that. Of the subtasks that wait for
+	// files, one stays active. It need not be the one that has read the newest file.
+	Rests
+	Reads
 
 	// The remaining events only explain late records.
 
@@ -90,6 +94,9 @@ func (c *Combiner) Notify(i int, notices, news []Notice) []Notice {
 			news = append(news, n)
 		}
 		from.owed--
+		if n.Event == Rests || n.Event == Reads {
+			from.rests = n.Event == Rests && from.edge.origins == 1 && from.isTimedDirectlyBy(n.Origin)
+		}
 		if n.Event == Resumed && from.state == behind && !from.edge.route(n.Origin).Shuffled {
 			from.state = counted
 		}
@@ -146,6 +153,28 @@ func (ch *channel) carries(origin, subtask int) bool {
 		return false
 	}
 	return r.Shuffled || subtask == ch.producer
+}
+
+// isTimedDirectlyBy reports whether the channel has the watermarks of one subtask of an origin that it carries.
+func (ch *channel) isTimedDirectlyBy(origin int) bool {
+	r := ch.edge.route(origin)
+	return !r.Replaced && !r.Shuffled
+}
+
+// raiseResting gives each active channel that rests the highest watermark of the idle channels of its edge.
+func (c *Combiner) raiseResting() {
+	for i := range c.channels {
+		ch := &c.channels[i]
+		// A notice that is on its way through the channel may be Reads.
+		if !ch.rests || ch.saysIdle || ch.owed > 0 || ch.state == ended {
+			continue
+		}
+		for j := range c.channels {
+			if other := &c.channels[j]; other.edge == ch.edge && other.state != ended && other.isIdle() {
+				ch.watermark = max(ch.watermark, other.highest())
+			}
+		}
+	}
 }
 
 // awake returns the number of subtasks of a route's origin that feed the channel and are not asleep. A derived origin

@@ -132,7 +132,7 @@ func (s *sharedTime) run(ctx context.Context) {
 		}
 		for _, source := range s.sources {
 			source.sendLimits()
-			wanted := source.wanted || source.frontier.Followed()
+			wanted := source.wanted || source.frontier.HasViews()
 			if wanted && elapsed >= source.nextViews {
 				source.nextViews = elapsed + source.frontier.AnnounceInterval()
 				source.sendViews()

@@ -8,7 +8,7 @@ import (
 // appendSplits appends the payload of a stage.Splits element.
 func appendSplits(b frame.Body, changes []stage.SplitChange) []byte {
 	for _, c := range changes {
-		b = b.Text(c.ID).Int(int64(c.State))
+		b = b.Text(c.ID).Int(int64(c.State)).Int(c.At)
 	}
 	return b
 }
@@ -17,7 +17,7 @@ func parseSplits(payload []byte) (*[]stage.SplitChange, error) {
 	var changes []stage.SplitChange
 	f := frame.Parse(payload)
 	for len(f.Rest()) > 0 && f.Err() == nil {
-		changes = append(changes, stage.SplitChange{ID: f.Text(), State: stage.SplitState(f.Int())})
+		changes = append(changes, stage.SplitChange{ID: f.Text(), State: stage.SplitState(f.Int()), At: f.Int()})
 	}
 	return &changes, f.Err()
 }

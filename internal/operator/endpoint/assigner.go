@@ -59,11 +59,12 @@ type assignerOp struct {
 	stamper  stamper
 	// splits makes the watermarks. whole tracks the input as one split, for what applies to the subtask: its idle status,
 	// and the watermarks from a restore and from the wall clock.
-	splits  inputSplits
-	whole   *splittime.Tracker
-	forward func(wm int64) error
-	clock   pollClock
-	ahead   aheadCount
+	splits    inputSplits
+	whole     *splittime.Tracker
+	discovery discoveryLimit
+	forward   func(wm int64) error
+	clock     pollClock
+	ahead     aheadCount
 	// rows holds the current batch with its new times, and kept is the buffer of the stamper.
 	rows stage.Rows
 	kept []int
@@ -71,6 +72,8 @@ type assignerOp struct {
 	sourceTimes sourceTimes
 	// idle is the status that the stage has last been given.
 	idle bool
+	// rests is the argument of setResting.
+	rests bool
 	// inputWatermark and inputIdle are the last arguments of Watermark.
 	inputWatermark int64
 	inputIdle      bool
@@ -130,6 +133,7 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 		o.checkFirstBatch(times)
 	}
 	o.overtaken = false
+	o.setResting(false)
 	o.lag.observe(in.Times)
 	records := o.rows.Layout.Records
 	for from := 0; from < vals.Len; {
@@ -190,7 +194,8 @@ func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 // advance asks the generators, and returns the watermark of the subtask.
 func (o *assignerOp) advance() int64 {
 	o.whole.Advance()
-	return max(o.splits.advance(), o.whole.Watermark())
+	released := o.discovery.release(o.splits.advance(), o.Context.Now())
+	return max(released, o.whole.Watermark())
 }
 
 // advanced reports whether records or the wall clock have raised a watermark in this run.
@@ -217,13 +222,17 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	o.LeaveUserCode()
 	idleWithInput := inputIdle && o.strategy.WallClockLag() == 0
 	o.idle = o.whole.Idle() || idleWithInput || passedOver
-	if o.splits.HasAhead() && o.splits.reached > reached { // Later operators ignore the watermark of an idle subtask.
+	// A generator that follows a clock always has a watermark that waits.
+	awaitsDiscovery := o.discovery.withholds() && !o.splits.spareAdvanced
+	releasesAhead := o.splits.HasAhead() && o.splits.reached > reached
+	if awaitsDiscovery || releasesAhead { // Later operators ignore the watermark of an idle subtask.
 		o.idle = false
 	}
+	o.setResting(o.splits.announced && o.splits.Len() == 0)
 	o.progress.noteWatermark(c, o.advanced())
-	o.lag.update(c, wm, o.idle, inputIdle)
+	o.lag.update(c, max(wm, o.splits.reached), o.idle, inputIdle)
 	o.ahead.publish(c, o.splits.Tracker)
-	publishSlowest(c.Metrics, stage.SlowestSplit{ID: o.splits.slowest(), Watermark: wm}, !o.idle)
+	publishSlowest(c.Metrics, stage.SlowestSplit{ID: o.splits.slowest(), Watermark: wm, AwaitsDiscovery: awaitsDiscovery}, !o.idle)
 	o.warnIfStanding()
 	return wm, o.idle
 }

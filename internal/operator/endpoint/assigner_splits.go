@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/watermark"
@@ -40,7 +41,7 @@ type inputSplitState struct {
 	hasBacklog            bool
 }
 
-// change applies a change other than stage.SplitRead.
+// change applies a new state of a split, other than stage.SplitRead.
 func (s *inputSplits) change(c stage.SplitChange) {
 	s.announced = true
 	if c.State == stage.SplitFinished {
@@ -103,7 +104,7 @@ func (s *inputSplits) advance() int64 {
 	return s.reached
 }
 
-// slowest returns the split that holds back the others with its records, or "" if there is none or no other.
+// slowest returns the split whose records hold back other splits. It returns "" if no split does.
 func (s *inputSplits) slowest() string {
 	if id, _, ok := s.Slowest(); ok && s.Len() > 1 && s.known[id].hasPassed {
 		return id
@@ -140,6 +141,7 @@ func (o *assignerOp) openSplits() {
 		Tracker: newTracker(o.strategy), known: map[string]*inputSplitState{}, unclaimed: map[string]splittime.Split{},
 		reached: watermark.None,
 	}
+	o.discovery = newDiscoveryLimit()
 	whole := o.splits.Strategy()
 	whole.Generate = func() splittime.Generator { return noWatermarks{} }
 	whole.MaxAhead, whole.LimitsAhead = watermark.End, true // The splits take care of records that are ahead.
@@ -156,13 +158,31 @@ func (o *assignerOp) openSplits() {
 func (o *assignerOp) ChangeSplits(changes []stage.SplitChange) {
 	o.EnterUserCode() // the watermark generators
 	for _, c := range changes {
-		if c.State == stage.SplitRead {
+		switch c.State {
+		case stage.SplitRead:
 			o.splits.reading = c.ID
-		} else {
+		case stage.SplitsDiscovered:
+			o.discovery.discovered(c.ID, c.At)
+		default:
 			o.splits.change(c)
 		}
 	}
 	o.LeaveUserCode()
+	if o.splits.Len() > 0 {
+		o.setResting(false)
+	}
+}
+
+// setResting issues the notice inputtime.Rests or Reads if that status has changed.
+func (o *assignerOp) setResting(rests bool) {
+	switch {
+	case rests == o.rests:
+	case rests:
+		o.Context.Notify(inputtime.Rests, 0)
+	default:
+		o.Context.Notify(inputtime.Reads, 0)
+	}
+	o.rests = rests
 }
 
 // confirmQuiet is the function of splittime.Tracker.Confirm. A split with a backlog is not quiet. The end of a scheduled

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"math"
 	"strconv"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/base/amortize"
 	"github.com/weirstream/weir/internal/base/ordered"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 )
 
 // announcer tells the assigners after a source subtask about its splits; see stage.SplitChange. It is nil if no
@@ -25,6 +27,9 @@ type announcer struct {
 	settled, queued bool
 	// othersWake is the time on the pollClock until which other subtasks may be waking up for their splits.
 	othersWake time.Duration
+	// discovered is the time of the last stage.SplitsDiscovered. A busy subtask next asks for it at nextAsk on the pollClock.
+	discovered int64
+	nextAsk    time.Duration
 	// done is true once all input counts as read.
 	done bool
 	// before and after space out the passes over all splits, before a batch and after a poll.
@@ -51,7 +56,42 @@ func newAnnouncer(o *sourceOp) *announcer {
 	a := &announcer{source: o, unknown: announcedSplit{name: o.Context.UnknownSplits()}}
 	a.settled = o.Context.Stepped // A harness runs no enumerator.
 	a.set(&a.unknown, stage.SplitUnread)
+	a.discovered = math.MaxInt64
+	if a.awaitsDiscoveries() {
+		a.setDiscovered(0)
+	}
 	return a
+}
+
+// askInterval keeps the lock of the frontier out of most polls.
+const askInterval = 20 * time.Millisecond
+
+// awaitsDiscoveries is false in a scheduled run, whose backlog is the input at its start. A folder is not listed again
+// before that is read, so all windows would stay open.
+func (a *announcer) awaitsDiscoveries() bool {
+	c := a.source.Context
+	return !a.done && !c.Stepped && !c.ScheduledRun && !a.source.factory.Bounded()
+}
+
+func (a *announcer) setDiscovered(at int64) {
+	if at != a.discovered {
+		a.discovered = at
+		a.unsent = append(a.unsent, stage.SplitChange{ID: a.unknown.name, State: stage.SplitsDiscovered, At: at})
+	}
+}
+
+// askDiscovered announces the last discovery, once the subtask has received the splits that it has found.
+func (a *announcer) askDiscovered(isBusy bool) {
+	o := a.source
+	now := o.clock.now()
+	if !a.awaitsDiscoveries() || isBusy && now < a.nextAsk {
+		return
+	}
+	a.nextAsk = now + askInterval
+	if p := o.Context.Frontier.Progress(o.Context.Subtask); o.shared.seq >= p.Sent {
+		a.updateUnknown() // Queued splits must hold event time before the discovery releases it.
+		a.setDiscovered(p.Discovered)
+	}
 }
 
 func (a *announcer) set(s *announcedSplit, state stage.SplitState) {
@@ -87,7 +127,7 @@ func (a *announcer) add(id string, waited bool) {
 	// running wait is not extended, or a steady flow of files would stop event time.
 	now := a.source.clock.now()
 	if waited && a.source.Context.Parallelism > 1 && now >= a.othersWake {
-		a.othersWake = now + handOver
+		a.othersWake = now + frontier.HandOver
 	}
 }
 
@@ -105,6 +145,7 @@ func (a *announcer) event(e stage.SourceEvent) {
 	if a != nil {
 		a.settled = a.settled || e.FirstSplitsAssigned
 		a.queued = e.SplitsQueued
+		a.nextAsk = 0
 	}
 }
 
@@ -134,6 +175,7 @@ func (a *announcer) beforeBatch(id string) error {
 	if !a.done && a.before.Due(a.splits.Len()) {
 		a.askReader(func(*announcedSplit, bool) {})
 	}
+	a.askDiscovered(true)
 	return a.send()
 }
 
@@ -155,6 +197,7 @@ func (a *announcer) afterPoll(st connector.Status) error {
 			}
 		})
 	}
+	a.askDiscovered(st == connector.More)
 	return a.send()
 }
 
@@ -197,6 +240,7 @@ func (a *announcer) endInput(state stage.SplitState) {
 		a.set(s, state)
 	}
 	a.updateUnknown()
+	a.setDiscovered(math.MaxInt64)
 }
 
 func (a *announcer) send() error {

@@ -117,12 +117,11 @@ func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int
 	return wm, yields || remainderIsIdle
 }
 
-// handOver is how long a subtask stays active after another has relieved it. Their statuses travel on different
-// channels, and if the idle status arrived 1 ms before the active one, the whole source would be idle for that moment.
-const handOver = time.Second
-
 // yields reports whether a waiting subtask must be idle. An assigner ignores the watermark with which the subtask
 // follows, and would hold back the subtasks that read. So only the last reader stays active.
+//
+// The subtask yields a moment after it is relieved. If its idle status arrived before the active one of the other, the
+// whole source would be idle in between.
 func (s *sharedTime) yields(p frontier.Progress) bool {
 	if !p.Relieved || !s.ctx.TimeOrigin().FeedsAssigner {
 		s.relievedAt = time.Time{}
@@ -131,7 +130,7 @@ func (s *sharedTime) yields(p frontier.Progress) bool {
 	if s.relievedAt.IsZero() {
 		s.relievedAt = time.Now()
 	}
-	return time.Since(s.relievedAt) >= handOver
+	return time.Since(s.relievedAt) >= frontier.HandOver
 }
 
 // handsOver reports whether the subtask is about to yield.

@@ -78,6 +78,36 @@ func TestAssignerKeepsOverlappingFilesApart(t *testing.T) {
 	}
 }
 
+// The reader that ends last stays active. In the first case, it has read the older file.
+func TestAssignerReachesTheEndOfTheNewestFile(t *testing.T) {
+	for _, parallelism := range []int{2, 16} {
+		for _, files := range [][2][]int64{{span(0, 3600), span(3600, 3800)}, {span(0, 200), span(200, 3800)}} {
+			inVirtualTime(t, func(f *fixture) {
+				dir := f.export(f.export(t.TempDir(), files[0]...), files[1]...)
+				f.start(parallelism, func(j *stream.Job) numbers {
+					return minutes(stream.AssignEventTime(slowly(stream.From(j, "in", watched(dir))), "time", inOrder))
+				})
+				pass(time.Minute)
+				f.wantTotal(3780)
+			})
+		}
+	}
+}
+
+// A file that appears while another is read can have older records than the end of that one.
+func TestAssignerWaitsForTheNextListing(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		dir := f.export(t.TempDir(), span(0, 600)...)
+		f.start(1, func(j *stream.Job) numbers {
+			return minutes(stream.AssignEventTime(stream.From(j, "in", watched(dir)), "time", inOrder))
+		})
+		pass(time.Millisecond)
+		f.export(dir, span(1, 600)...)
+		pass(time.Minute)
+		f.wantTotal(540 + 539)
+	})
+}
+
 func TestAssignerKeepsFilesApartThroughRestores(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		dir := f.TempDir()

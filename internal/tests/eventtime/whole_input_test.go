@@ -55,17 +55,31 @@ func TestExportThatArrivesAMinuteLater(t *testing.T) {
 
 // The topic as a whole is written in order.
 func TestFirstRecordsOfANewPartitionCount(t *testing.T) {
-	f := newFixture(t, 1)
+	t.Run("source", func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.addPartition(2, func(j *stream.Job) stream.Stream[int64] { return minutes(f.from(j, "a", f.topic("a"), inOrder)) })
+	})
+	for _, parallelism := range []int{1, 4} {
+		t.Run(fmt.Sprint("assigner ", parallelism), func(t *testing.T) {
+			f := newFixture(t, 1)
+			f.addPartition(parallelism, func(j *stream.Job) stream.Stream[int64] {
+				return minutes(stream.AssignEventTime(f.from(j, "a", f.topic("a"), watermark.Strategy[int64]{}), "time", inOrder))
+			})
+		})
+	}
+}
+
+// addPartition writes a record to a new partition just before the old partition would close that record's window.
+func (f *fixture) addPartition(parallelism int, build pipeline) {
 	f.put("a", 0, 1)
-	h := f.start(2, func(j *stream.Job) stream.Stream[int64] { return minutes(f.from(j, "a", f.topic("a"), inOrder)) })
-	f.settle(h, 1)
+	f.settle(f.start(parallelism, build), 1)
 	grown, err := kadm.NewClient(f.client).UpdatePartitions(f.ctx, 2, "a")
 	f.must(err)
 	f.must(grown.Error())
 	// The fixture's client would take seconds to learn of the partition.
 	f.client, err = kgo.NewClient(kgo.SeedBrokers(f.broker.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	f.must(err)
-	t.Cleanup(f.client.Close)
+	f.Cleanup(f.client.Close)
 	f.put("a", 1, 59)
 	f.put("a", 0, 66)
 	f.put("a", 1, 67)

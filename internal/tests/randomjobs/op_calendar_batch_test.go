@@ -64,6 +64,7 @@ func drawFirstAndLast(r *rand.Rand) operator {
 	return operator{
 		about: fmt.Sprint("First and Last of ", w.Assigner, ", lateness ", w.Lateness),
 		timed: true,
+		delay: w.delay(),
 		build: func(s site) records {
 			opts := s.lateOptions(w.Options()...)
 			return s.divertLate(stream.Aggregate(byKey(s.in[0]), s.id, w.Assigner, fields, result, opts...))

@@ -55,6 +55,7 @@ var sourceKinds = []sourceKind{
 	{name: "archive", maxSplits: 3, bounded: true, archive: true, open: openFolder()},
 	{name: "watched folder", maxSplits: 1, open: openFolder(file.Watch(discoveryInterval))},
 	{name: "watched folder with one reader", maxSplits: 1, open: openFolderWithOneReader},
+	{name: "watched folder, then AssignEventTime", maxSplits: 1, assigned: true, open: openAssignedFolder},
 	{name: "growing topic", maxSplits: 1, grows: true, open: openGrowingTopic},
 	{name: "archive, then topic", maxSplits: 4, archive: true, open: openArchiveThenTopic},
 	{name: "topic, then topic", maxSplits: 3, open: openTwoTopics(false)},
@@ -86,6 +87,13 @@ func openFolder(opts ...file.Option) opener {
 		return []store{f}, func(j *stream.Job, id string, times strategy) records {
 			return stream.From(j, id, f.source(opts...), times)
 		}
+	}
+}
+
+func openAssignedFolder(_ int, slow *slowStart) ([]store, reading) {
+	f := newFolder(slow)
+	return []store{f}, func(j *stream.Job, id string, times strategy) records {
+		return stream.AssignEventTime(stream.From(j, id, f.source(file.Watch(discoveryInterval))), id+"-time", times)
 	}
 }
 
