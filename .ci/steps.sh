@@ -128,7 +128,7 @@ step_newest_deps() {
   go -C "$copy" get -u ./...
   go -C "$copy" mod tidy # The tests need checksums that go get does not add.
   go -C "$copy" test ./connector/... ./codec/protobuf
-  go -C "$copy" test -run '^TestNumericFieldTypeOpensAsReleased$' ./codec
+  go -C "$copy" test -run '^TestOpensWhatEitherAvroVersionStored$' ./codec
 }
 
 # Checks the refusals of a job, the tool, streamtest and savepoint with the tag weir_nolsm. The tests also build a job

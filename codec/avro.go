@@ -41,10 +41,11 @@ import (
 // Decode fails if an UnmarshalText does, except for the text of a zero value that means null, as that
 // of uuid.NullUUID does. State and write-ahead logs read back every zero value that they have stored.
 //
-// Append and Decode fail for a value that is nested more than 1,000 levels deep. Each struct, pointer,
-// slice and map is a level.
+// Append and Decode fail for a value that is nested more than 1,000 levels deep. Each struct, slice
+// and map is a level.
 //
-// The error names the part of T that Avro cannot represent.
+// The error names the part of T that Avro cannot represent, such as a field with only one of the methods MarshalText
+// and UnmarshalText. The numeric field types of this package are stored as numbers.
 func Avro[T any]() (Codec[T], error) {
 	c, err := losslessAvroCoder(avrotype.Of[T]())
 	return codecOf[T](c), err
@@ -98,9 +99,9 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	var library avroLibrary
 	if t.Kind() != reflect.Struct || isTextual(t) || t == timeType {
 		library.box = g.Box
-		library.schema, err = inferSchema(g.SchemaOfBox, boxName, options)
+		library.schema, err = inferSchema(g.Box, g.SchemaOfBox, boxName, options)
 	} else {
-		library.schema, err = inferSchema(g.SchemaOf, recordName(t.Name()), options)
+		library.schema, err = inferSchema(t, g.SchemaOfRecord, recordName(t.Name()), options)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
@@ -116,15 +117,17 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	return c, nil
 }
 
-// inferSchema returns the schema of a struct. The library refuses the numeric field types
-// of this package unless they have a logical type in their tag, because they read text
-// but do not write it. They are stored as plain numbers.
-func inferSchema(infer func(...avro.SchemaOpt) (*avro.Schema, error), name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+// inferSchema returns the schema of the struct t. The library would infer a string for the numeric field types of this
+// package, because they read text. They do not write it, so they are declared as plain numbers.
+func inferSchema(t reflect.Type, infer avrotype.Infer, name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+	isFieldType := func(t reflect.Type) bool { return fieldTypes[t] != nil }
+	if err := avrotype.RefuseOneWayText(t, isFieldType); err != nil {
+		return nil, fmt.Errorf("%w, or give it a codec of its own", err)
+	}
 	inference := append(slices.Clip(options), avro.WithName(name))
-	// Version 1.12 of the library infers a string for those types, and the plan still writes numbers. Programs that are
-	// built with it have stored that schema, so the library's result must come first.
-	if schema, err := infer(inference...); err == nil {
-		return schema, nil
+	// The library refuses a custom type for a field with a logical type in its tag. If all have one, none is needed.
+	if avrotype.RefuseOneWayText(t, func(reflect.Type) bool { return false }) == nil {
+		return infer(inference...)
 	}
 	for t := range fieldTypes {
 		switch t.Kind() {

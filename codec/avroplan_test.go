@@ -285,7 +285,7 @@ func TestPlanLeavesDeepValuesToTheReference(t *testing.T) {
 	if _, err := c.Append(nil, cycle); err == nil {
 		t.Error("a cycle was encoded")
 	}
-	for depth, valid := range map[int]bool{100: true, 400: true, 600: false} {
+	for depth, valid := range map[int]bool{100: true, 400: true, 600: true, 1100: false} {
 		src := append(bytes.Repeat([]byte{2, 0, 0, 0}, depth), 0)
 		if _, err := c.Decode(src); (err == nil) != valid {
 			t.Errorf("depth %d: error %v", depth, err)

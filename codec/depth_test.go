@@ -16,11 +16,10 @@ type folder struct{ Folders []folder }
 
 type section struct{ Sections map[string]section }
 
-// Each link of these chains is two levels.
 func TestAvroNamesItsLimitOfDepth(t *testing.T) {
-	checkDepth(t, revision{}, func(r revision) revision { return revision{&r} })
-	checkDepth(t, folder{[]folder{}}, func(f folder) folder { return folder{[]folder{f}} })
-	checkDepth(t, section{map[string]section{}}, func(s section) section { return section{map[string]section{"": s}} })
+	checkDepth(t, 1, revision{}, func(r revision) revision { return revision{&r} })
+	checkDepth(t, 2, folder{[]folder{}}, func(f folder) folder { return folder{[]folder{f}} })
+	checkDepth(t, 2, section{map[string]section{}}, func(s section) section { return section{map[string]section{"": s}} })
 
 	c, err := codec.For[revision]()
 	expect.NoError(t, err)
@@ -29,12 +28,13 @@ func TestAvroNamesItsLimitOfDepth(t *testing.T) {
 	expect.Error(t, err, "more than 1000 levels")
 }
 
-// checkDepth requires that the deepest value that is encoded can be decoded, and that one more link is refused.
-func checkDepth[T any](t *testing.T, v T, link func(T) T) {
+// checkDepth requires that the deepest value that is encoded can be decoded, and that one more link is refused. Each
+// link has the given number of levels.
+func checkDepth[T any](t *testing.T, levels int, v T, link func(T) T) {
 	t.Helper()
 	c, err := codec.For[T]()
 	expect.NoError(t, err)
-	for range avrotype.MaxDepth/2 - 1 {
+	for range avrotype.MaxDepth/levels - 1 {
 		v = link(v)
 	}
 	encoded, err := c.Append(nil, v)

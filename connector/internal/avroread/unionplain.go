@@ -107,7 +107,7 @@ func (p *unionPlan) onlyBranchOf(m reflect.Value) (only *unionPlan, value reflec
 		tagged, hasFullName := entry(m, b.name)
 		_, hasShortName := entry(m, shortName(b.name))
 		switch {
-		case hasFullName && only == nil:
+		case hasFullName && only == nil && isTaggable(m.Type()):
 			return b, tagged
 		case hasFullName || hasShortName:
 			return nil, m

@@ -147,7 +147,7 @@ func (p *unionPlan) taggedUnion(ctx context.Context, v reflect.Value, depth int)
 	members := p.membersOf(v)
 	if t.Kind() == reflect.Map && len(members) == 1 { // The program may have named the branch itself.
 		key := v.MapKeys()[0].String()
-		if b := p.branch(key); b != nil {
+		if b := p.branch(key); b != nil && p.mayName(t, b) {
 			if tagged, err := b.asBranch(ctx, members[key].value, depth); err == nil || errors.Is(err, errTooDeep) {
 				return tagged, err
 			}
@@ -168,6 +168,15 @@ func (p *unionPlan) taggedUnion(ctx context.Context, v reflect.Value, depth int)
 	}
 	return tagged, err
 }
+
+// mayName reports whether a map of the type t can name the branch b. Beside a map branch, a map[string]string with the
+// key "string" is data.
+func (p *unionPlan) mayName(t reflect.Type, b *unionPlan) bool {
+	return isTaggable(t) || isRecord(b.node) || p.branch("map") == nil
+}
+
+// isTaggable reports whether the library itself takes the only key of a map of the type t for the name of a branch.
+func isTaggable(t reflect.Type) bool { return t.Elem() == anyType }
 
 // unlessLossy returns the branches that have the name of v, unless they would lose fields that the library's own choice
 // keeps. In the union [OrderV2, Order], a struct Order with the fields of OrderV2 is thus written whole.

@@ -9,11 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/twmb/avro"
-
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // Avro returns a codec that encodes each value in Avro, preceded by the id of its schema in the
@@ -51,7 +50,7 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if r == nil {
 		return nil, errNilRegistry("avro")
 	}
-	writer, err := singleAvroWriter(r, reflect.TypeFor[T](), avro.SchemaFor[T], opts)
+	writer, err := singleAvroWriter(r, avrotype.Of[T](), opts)
 	if err != nil {
 		return nil, err
 	}

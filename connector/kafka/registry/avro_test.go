@@ -115,19 +115,14 @@ type Price struct{ Cents int64 }
 
 func (p Price) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%d cents", p.Cents), nil }
 
-// The Avro library infers a record for this struct in version 1.11 and a string in 1.12, which newest-deps tests.
+// The Avro library alone would infer a string for this struct.
 func TestAvroLosesNoFieldBesideAnEmbeddedMarshaler(t *testing.T) {
 	type offer struct {
 		Price
 		Item string
 	}
 	r := newServer(t).client()
-	c, err := Avro[offer](r, Subject("offer-value"))
-	if err != nil {
-		expect.Error(t, err, "would lose a part", "give the embedded field a name", "registry.Schema")
-		c = newAvro[offer](t, r, Subject("offer-value"), Schema(`{"type": "record", "name": "offer",
-			"fields": [{"name": "Cents", "type": "long"}, {"name": "Item", "type": "string"}]}`))
-	}
+	c := newAvro[offer](t, r, Subject("offer-value"))
 	b, err := c.Append(nil, offer{Price{5}, "tea"})
 	expect.NoError(t, err)
 	if !bytes.Contains(b, []byte("tea")) {

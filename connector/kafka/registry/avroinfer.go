@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -11,9 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
-
-// inferFunc is avro.SchemaFor of a type.
-type inferFunc func(...avro.SchemaOpt) (*avro.Schema, error)
 
 // inferRecord returns the result of infer, unless that schema cannot hold the values of t.
 func inferRecord(t reflect.Type, infer func() (*avro.Schema, error)) (*avro.Schema, error) {
@@ -24,36 +22,46 @@ func inferRecord(t reflect.Type, infer func() (*avro.Schema, error)) (*avro.Sche
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w; set the schema with registry.Schema", t, err)
 	}
-	encoded := t
-	if schema.Root().Type != "record" {
-		// Version 1.12 of the library calls the text methods of the struct itself, as it does for an element.
-		encoded = reflect.SliceOf(t)
-	}
 	// The AppendText that codec.Timestamp inherits agrees with its own MarshalText.
-	if loss := marshaler.VisibleAvroLoss(encoded, reflect.TypeFor[codec.Timestamp]()); loss != "" {
+	if loss := marshaler.VisibleAvroLoss(t, reflect.TypeFor[codec.Timestamp]()); loss != "" {
 		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; "+
-			"give the embedded field a name, or set the schema with registry.Schema", t, strings.TrimPrefix(loss, "[]"))
+			"give the embedded field a name, or set the schema with registry.Schema", t, loss)
 	}
 	return schema, nil
 }
 
-// inferSchema returns the schema of a struct. The numeric field types of package codec read text but do not write it.
-// Depending on its version, the library refuses such a type or infers a string, so they are given their Avro types.
-func inferSchema(infer inferFunc, namespace, name string) (*avro.Schema, error) {
-	schema, err := infer(avro.WithNamespace(namespace), avro.WithName(name),
-		avro.CustomType{GoType: reflect.TypeFor[codec.UnixSeconds](), AvroType: "double"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMillis](), AvroType: "long", LogicalType: "timestamp-millis"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMicros](), AvroType: "long", LogicalType: "timestamp-micros"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.LenientInt](), AvroType: "long"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.LenientFloat](), AvroType: "double"})
-	if err == nil {
-		return avro.Parse(schema.String()) // The custom types would match every long and double.
+// numericTypes are the numeric field types of package codec. The library would infer a string for them, because they
+// read text. They do not write it.
+var numericTypes = []avro.CustomType{
+	{GoType: reflect.TypeFor[codec.UnixSeconds](), AvroType: "double"},
+	{GoType: reflect.TypeFor[codec.UnixMillis](), AvroType: "long", LogicalType: "timestamp-millis"},
+	{GoType: reflect.TypeFor[codec.UnixMicros](), AvroType: "long", LogicalType: "timestamp-micros"},
+	{GoType: reflect.TypeFor[codec.LenientInt](), AvroType: "long"},
+	{GoType: reflect.TypeFor[codec.LenientFloat](), AvroType: "double"},
+}
+
+func isWritable(t reflect.Type) bool {
+	return avrotype.WritesText(t) || slices.ContainsFunc(numericTypes, func(c avro.CustomType) bool { return c.GoType == t })
+}
+
+// inferSchema returns the schema of a struct, or of a pointer to one.
+func inferSchema(g avrotype.Type, namespace, name string) (*avro.Schema, error) {
+	if err := avrotype.RefuseOneWayText(pointee(g.Go), isWritable); err != nil {
+		return nil, err
 	}
-	// The library refuses a custom type for a field that has a logical type in its tag. Such a field needs none.
-	if tagged, taggedErr := infer(avro.WithNamespace(namespace), avro.WithName(name)); taggedErr == nil {
-		return tagged, nil
+	options := []avro.SchemaOpt{avro.WithNamespace(namespace), avro.WithName(name)}
+	// The library refuses a custom type for a field with a logical type in its tag. If all have one, none is needed.
+	if avrotype.RefuseOneWayText(pointee(g.Go), avrotype.WritesText) == nil {
+		return g.SchemaOfRecord(options...)
 	}
-	return nil, err
+	for _, c := range numericTypes {
+		options = append(options, c)
+	}
+	schema, err := g.SchemaOfRecord(options...)
+	if err != nil {
+		return nil, err
+	}
+	return avro.Parse(schema.String()) // The custom types would match every long and double.
 }
 
 // recordName converts the name of a type to a valid Avro name.

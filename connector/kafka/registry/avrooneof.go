@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -58,7 +59,7 @@ func AvroOneOf[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 			return typedDecoder[T](avroCaseDecoder(o, s, warn)), nil
 		},
 	}, c)
-	if f.cases, err = avroWriters(r, o, c, avro.SchemaFor[T]); err != nil {
+	if f.cases, err = avroWriters(r, o, c, avrotype.Of[T]()); err != nil {
 		return nil, err
 	}
 	return framedCodec[T]{framing: f}, nil
@@ -107,11 +108,11 @@ func avroRecordDecoder(o *payload.OneOf, s *avroread.Schema, warn func(string)) 
 	}
 }
 
-// avroWriters returns the writers of all cases. infer is for the struct of o.
-func avroWriters(r *Registry, o *payload.OneOf, c config, infer inferFunc) (writers []caseWriter, err error) {
+// avroWriters returns the writers of all cases. g describes the struct of o.
+func avroWriters(r *Registry, o *payload.OneOf, c config, g avrotype.Type) (writers []caseWriter, err error) {
 	inferred := make([]*avro.Schema, len(o.Cases))
 	if c.infersSchema() {
-		if inferred, err = inferCases(o, c, infer); err != nil {
+		if inferred, err = inferCases(o, c, g); err != nil {
 			return nil, err
 		}
 	}
@@ -127,10 +128,10 @@ func avroWriters(r *Registry, o *payload.OneOf, c config, infer inferFunc) (writ
 }
 
 // inferCases returns the schema that each case registers.
-func inferCases(o *payload.OneOf, c config, infer inferFunc) (schemas []*avro.Schema, _ error) {
+func inferCases(o *payload.OneOf, c config, g avrotype.Type) (schemas []*avro.Schema, _ error) {
 	union := avro.SchemaNode{Type: "union"}
 	for i, one := range o.Cases {
-		s, err := inferRecord(one.Field.Type.Elem(), func() (*avro.Schema, error) { return inferCase(o, i, infer) })
+		s, err := inferRecord(one.Field.Type.Elem(), func() (*avro.Schema, error) { return inferCase(o, i, g) })
 		if err != nil {
 			return nil, err
 		}
@@ -152,9 +153,9 @@ func inferCases(o *payload.OneOf, c config, infer inferFunc) (schemas []*avro.Sc
 
 // inferCase returns the record of one case. The library infers schemas only from type parameters, so the record is
 // taken from the schema of the whole struct, in which its field is a union with null.
-func inferCase(o *payload.OneOf, i int, infer inferFunc) (*avro.Schema, error) {
+func inferCase(o *payload.OneOf, i int, g avrotype.Type) (*avro.Schema, error) {
 	namespace, name := splitName(o.Cases[i].Name)
-	whole, err := inferSchema(infer, namespace, "_OneOf")
+	whole, err := inferSchema(g, namespace, "_OneOf")
 	if err != nil {
 		return nil, err
 	}

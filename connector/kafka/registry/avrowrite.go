@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/avroread"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // avroWriter writes the values of one Go type with one schema.
@@ -36,7 +37,8 @@ type avroWriter struct {
 }
 
 // singleAvroWriter returns the writer of a codec of one type.
-func singleAvroWriter(r *Registry, t reflect.Type, infer inferFunc, opts []Option) (*avroWriter, error) {
+func singleAvroWriter(r *Registry, g avrotype.Type, opts []Option) (*avroWriter, error) {
+	t := g.Go
 	c, err := newConfig(opts)
 	if err != nil {
 		return nil, err
@@ -50,7 +52,7 @@ func singleAvroWriter(r *Registry, t reflect.Type, infer inferFunc, opts []Optio
 	var inferred *avro.Schema
 	if c.infersSchema() {
 		namespace, short := splitName(name)
-		inferred, err = inferRecord(pointee(t), func() (*avro.Schema, error) { return inferSchema(infer, namespace, short) })
+		inferred, err = inferRecord(pointee(t), func() (*avro.Schema, error) { return inferSchema(g, namespace, short) })
 		if err != nil {
 			return nil, err
 		}

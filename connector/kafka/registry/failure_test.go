@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/codec"
@@ -75,18 +74,9 @@ func TestInferredSchemaThatLosesAFieldIsRefused(t *testing.T) {
 		}
 	)
 	r := client(t, "http://127.0.0.1:1")
-	inferred, err := avro.SchemaFor[names]()
-	expect.NoError(t, err)
-	_, embedsErr := Avro[embeds](r, Subject("s"))
-	_, namesErr := Avro[names](r, Subject("s"))
-	if inferred.Root().Type == "record" {
-		expect.Error(t, embedsErr, "embeds.Time")
-		expect.NoError(t, namesErr)
-	} else {
-		// Version 1.12 of the library would write only the time of either struct.
-		expect.Error(t, embedsErr, "embeds inherits a marshaler")
-		expect.Error(t, namesErr, "names inherits a marshaler")
-	}
+	_, err := Avro[embeds](r, Subject("s"))
+	expect.Error(t, err, "embeds.Time")
+	newAvro[names](t, r, Subject("s"))
 	newAvro[embeds](t, r)
 
 	type (

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// MaxDepth is the number of levels that the Avro library encodes and decodes. A record, a union, an array and a map
+// MaxDepth is the number of levels that the Avro library encodes and decodes. A record, an array and a map
 // are one level each. docs/reference/limits.md states it.
 const MaxDepth = 1000
 
@@ -28,5 +28,5 @@ func (e depthError) Unwrap() error { return e.cause }
 
 func (depthError) Error() string {
 	return fmt.Sprintf("the value is nested more than %d levels deep, or refers to itself; "+
-		"each struct, pointer, slice and map is a level, so keep the links of a long chain in one slice", MaxDepth)
+		"each struct, slice and map is a level, so keep the links of a long chain in one slice", MaxDepth)
 }

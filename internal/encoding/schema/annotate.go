@@ -13,14 +13,14 @@ import (
 // promoted from embedded structs, and the ranges of integers. s must be the schema of t. For
 // modifies s and returns it.
 func (s *Schema) Annotate(t reflect.Type) *Schema {
-	a := &annotator{avro: s.avro, json: s.json, replacesJSON: s.replacesJSON, seen: map[*Node]bool{}}
+	a := &annotator{avro: s.avro, json: s.json, replacesJSON: s.replacesJSON, library: s.library, seen: map[*Node]bool{}}
 	a.node(s.Root.unboxed(), t)
 	return s
 }
 
 type annotator struct {
-	avro, json, replacesJSON bool
-	seen                     map[*Node]bool
+	avro, json, replacesJSON, library bool
+	seen                              map[*Node]bool
 }
 
 var widths = map[reflect.Kind]Kind{
@@ -29,6 +29,7 @@ var widths = map[reflect.Kind]Kind{
 }
 
 func (a *annotator) node(n *Node, t reflect.Type) {
+	n.mayBeMislabeled = isNumber(n.Kind) && mayBeMislabeled(t)
 	switch n.Kind {
 	case Small, Long:
 		if n.ID == "" {
@@ -68,8 +69,12 @@ func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 		if a.replacesJSON && (tag.name == "-" || f.Anonymous && n.field(tag.name) == nil) {
 			tag.name = "" // As in JSON, the tag neither omits the field nor keeps it from being flattened.
 		}
-		if a.avro && (f.Anonymous && tag.name == "" || tag.inline) && f.Type.Kind() == reflect.Struct && n.field(f.Name) == nil {
-			a.record(n, f.Type, append(outer[:len(outer):len(outer)], f.Name))
+		target := f.Type
+		if a.library && target.Kind() == reflect.Pointer && !embedsCycle(target, nil) { // Only the library inlines pointers.
+			target = target.Elem()
+		}
+		if a.avro && (f.Anonymous && tag.name == "" || tag.inline) && target.Kind() == reflect.Struct && n.field(f.Name) == nil {
+			a.record(n, target, append(outer[:len(outer):len(outer)], f.Name))
 			continue
 		}
 		stored, other := f.Name, tag.name

@@ -20,6 +20,9 @@ type Conversion struct {
 	step       step
 	padded     bool // stored values have size zero and are written as one byte
 	pad        bool // the same is true of wanted values
+	relabeled  bool // see Schema.relabeled
+	// equal is Same without regard to relabeled.
+	equal bool
 }
 
 // step converts the value at the front of src, appends it to dst, and returns the rest of src.
@@ -41,6 +44,9 @@ func (c *Conversion) Append(dst, src []byte) ([]byte, error) {
 	out, rest, err := c.step(dst, src)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes follow a stored value", len(rest))
+	}
+	if err != nil && c.relabeled {
+		err = fmt.Errorf("%w: %w", err, errWasString)
 	}
 	if err != nil {
 		return dst, fmt.Errorf("convert a stored value: %w", err)
@@ -68,19 +74,25 @@ func (m *Mismatch) Error() string {
 
 // Convert returns the conversion from the stored schema to the wanted schema. fresh may be a value in the
 // wanted encoding that supplies the fields that are not stored; nil means zero. The conversion keeps fresh.
-// The error is a *Mismatch.
+// The error is a *Mismatch. Convert may correct stored; see mislabeled.go.
 func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	w, r := stored.Root.unboxed(), wanted.Root.unboxed()
-	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, records: map[pair]*compiled{}}
+	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, fromLibrary: stored.library, records: map[pair]*compiled{}}
 	conv := &Conversion{}
 	conv.step = c.value(w, r, "", fresh)
+	if c.relabeled { // The compiler has compared some fields before it corrected them.
+		stored.relabeled = true
+		return Convert(stored, wanted, fresh)
+	}
 	if len(c.mismatch) > 0 {
 		return nil, &Mismatch{c.mismatch}
 	}
 	conv.Notes, conv.difference = c.notes, c.Difference
 	conv.padded = !stored.avro && sized(w) && fixedSize(w) == 0
 	conv.pad = !wanted.avro && sized(r) && fixedSize(r) == 0
-	conv.Same = stored.avro == wanted.avro && (same(w, r, map[pair]bool{}) || !stored.avro && isByteString(w) && isByteString(r))
+	conv.equal = stored.avro == wanted.avro && (same(w, r, map[pair]bool{}) || !stored.avro && isByteString(w) && isByteString(r))
+	conv.relabeled = stored.relabeled
+	conv.Same = conv.equal && !conv.relabeled
 	return conv, nil
 }
 
@@ -99,9 +111,11 @@ type compiled struct{ step step }
 type compiler struct {
 	from, to bool // true if the stored or the wanted encoding is Avro
 	json     bool // see Schema.json
-	records  map[pair]*compiled
-	mismatch []string
-	notes    []change.Note
+	// fromLibrary is Schema.library of the stored schema. relabeled is true if this compiler has corrected it.
+	fromLibrary, relabeled bool
+	records                map[pair]*compiled
+	mismatch               []string
+	notes                  []change.Note
 	Difference
 }
 
@@ -124,6 +138,7 @@ func (c *compiler) differ(path string, stored, wanted *Node) step {
 }
 
 func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
+	c.relabel(w, r)
 	switch {
 	case r.Kind == Optional:
 		return c.optional(w, r, path, freshTarget(r, fresh))
@@ -133,6 +148,8 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 		return c.message(w, r, path)
 	case w.ID != r.ID, w.zoned && !r.zoned:
 		return c.differ(path, w, r)
+	case w.relabeled && w.Kind == Float64 && r.Kind == Float64:
+		return c.relabeledFloat(w)
 	case w.Kind == r.Kind && isFloat(w.Kind):
 		return c.raw(w) // preserves all bits of a NaN
 	case isNumber(w.Kind) && isNumber(r.Kind):

@@ -41,10 +41,11 @@ func Compare(stored, wanted *Schema) *Difference {
 		}
 		return nil
 	}
-	if !conv.Same || len(conv.difference.changed) > 0 || stored.Root.unboxed().Kind != wanted.Root.unboxed().Kind {
+	if !conv.equal || len(conv.difference.changed) > 0 || stored.Root.unboxed().Kind != wanted.Root.unboxed().Kind {
 		conv.difference.changed = append(conv.difference.changed, "")
 	}
 	conv.difference.recoded = stored.avro != wanted.avro
+	conv.difference.former = conv.relabeled // A version whose field really is a string is nearer.
 	return &conv.difference
 }
 

@@ -69,6 +69,9 @@ type Node struct {
 	message *protoshape.Shape
 	// box is true for the record that wraps a non-record value.
 	box bool
+	// mayBeMislabeled is true for a wanted number that a stored schema may declare as a string. relabeled is true
+	// for such a stored node once it has the kind of the number.
+	mayBeMislabeled, relabeled bool
 }
 
 // Field is a field of a Record.
@@ -97,6 +100,10 @@ type Schema struct {
 	json bool
 	// replacesJSON is true for an exact form with JSONBase.
 	replacesJSON bool
+	// library is true for an Avro schema without Weir's "doc", as the Avro library infers it.
+	library bool
+	// relabeled is true if a node is.
+	relabeled bool
 }
 
 var kindNames = map[Kind]string{
