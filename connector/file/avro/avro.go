@@ -21,9 +21,9 @@ const batchMemory = 32 << 20
 // At every depth, a field maps to the column named by its avro:"name" tag or by its own name, or
 // else by an alias (avro:",alias=old"), or else by its json tag, or else to a column whose name
 // differs only in case, underscores, hyphens and spaces. Other columns are skipped. A field without
-// a column gets its default (avro:",default=EUR") or its zero value, with a warning unless it has a
-// default or is a pointer. It is an error if no field matches, or if a value does not fit its
-// field. Null is read as the zero value. docs/reference/file-formats.md lists the conversions.
+// a column gets its default (avro:",default=EUR"), or stays nil if it is a pointer. It is an error if
+// another field has no column, if no field matches, or if a value does not fit its field. Null is read
+// as the zero value. docs/reference/file-formats.md lists the conversions.
 //
 // Blocks may be compressed with deflate, snappy, zstandard, bzip2, xz or lz4. Large files are split
 // into ranges. A value that does not fit T is undecodable; see [file.SkipUndecodable]. A corrupt value
@@ -45,9 +45,6 @@ func (format[T]) Open(p *file.Part) (file.RecordReader[T], error) {
 	r := &reader[T]{part: p, header: h}
 	if r.decoder, err = avroread.NewDecoder(h.schema, reflect.TypeFor[T]()); err != nil {
 		return nil, fmt.Errorf("cannot read the file's schema into %s: %w", reflect.TypeFor[T](), err)
-	}
-	for _, warning := range r.decoder.Warnings {
-		p.Warn(warning)
 	}
 	if r.blocks, err = openBlocks(p, h); err != nil {
 		return nil, err

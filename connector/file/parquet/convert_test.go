@@ -22,6 +22,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
@@ -304,21 +305,29 @@ func TestMatching(t *testing.T) {
 	}
 }
 
-func TestMissingColumnWarnsOnce(t *testing.T) {
-	type row struct {
-		V, Forgotten int
-		Pointer      *int
-		Tagged       int `parquet:",optional"`
-	}
-	fsys := fstest.MapFS{"d/a": {Data: plain(t, 1), ModTime: noon}, "d/b": {Data: plain(t, 2), ModTime: noon}}
+func TestMissingColumnFailsTheJob(t *testing.T) {
+	type (
+		required struct{ V, Forgotten int }
+		optional struct {
+			V       int
+			Pointer *int
+			Tagged  int `parquet:",optional"`
+		}
+	)
+	in := file.In(file.FS(fstest.MapFS{"d/a": {Data: plain(t, 1), ModTime: noon}}))
 	var log bytes.Buffer
+	options := []runner.Option{runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))}
 	err := runner.Run(t.Context(), "job", func(j *stream.Job) {
-		rows := stream.From(j, "in", file.Source("d", Format[row](), file.In(file.FS(fsys))))
-		stream.Print(stream.FlatMap(rows, func(row, func(string)) {}), "out")
-	}, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
-	if err != nil || strings.Count(log.String(), "there is no column") != 1 || !strings.Contains(log.String(), "field Forgotten") {
+		rows := stream.From(j, "in", file.Source("d", Format[optional](), in))
+		stream.Print(stream.FlatMap(rows, func(optional, func(string)) {}), "out")
+	}, options...)
+	if err != nil || strings.Contains(log.String(), "column") {
 		t.Errorf("%v\n%s", err, &log)
 	}
+	err = runner.Run(t.Context(), "job", func(j *stream.Job) {
+		stream.Print(stream.From(j, "in", file.Source("d", Format[required](), in, file.SkipUndecodable())), "out")
+	}, options...)
+	expect.Error(t, err, "no column for field Forgotten", `parquet:"Forgotten,optional"`)
 }
 
 func TestPartitionFolders(t *testing.T) {

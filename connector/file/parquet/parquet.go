@@ -16,8 +16,9 @@ import (
 // name, then the name in its json tag, then one of these without regard to case
 // and underscores. Columns without a field are not read. A field without a
 // column takes its value from a folder such as day=2026-03-01 in the file's
-// path. Failing that it keeps its zero value, with a warning unless it is a
-// pointer or has the tag option "optional". It is an error if no field matches.
+// path. Failing that it keeps its zero value if it is a pointer or has the tag
+// option "optional". Any other field without a column fails the job, as does a
+// file in which no field matches.
 // A map of strings or of any has an entry for each such folder that is no column.
 //
 // Values are converted by the column's logical type; a null is the zero value.

@@ -15,7 +15,6 @@ type decoder func(dst reflect.Value) error
 // plan is how the rows of one file become values of a Go type.
 type plan struct {
 	input      *input
-	warn       func(string)
 	partitions partitions
 	untyped    bool            // the rows are of type any
 	generic    *goparquet.File // opened only for variants

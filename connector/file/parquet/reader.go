@@ -65,7 +65,7 @@ func (r *reader[T]) open(p *file.Part, limits Limits) error {
 	if b, ok := r.file.(interface{ BlockSize() int }); ok { // each read is a request
 		in.readBytes = b.BlockSize()
 	}
-	r.plan = &plan{input: in, warn: p.Warn, partitions: partitionsOf(p.Path), untyped: isAny(reflect.TypeFor[T]())}
+	r.plan = &plan{input: in, partitions: partitionsOf(p.Path), untyped: isAny(reflect.TypeFor[T]())}
 	r.plan.row, err = r.plan.value(root, reflect.TypeFor[T](), tag{})
 	return err
 }

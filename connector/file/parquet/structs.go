@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connector/internal/columns"
-	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // structField is a field of a struct, or of a struct that it embeds.
@@ -95,17 +94,22 @@ func (p *plan) structure(n *node, t reflect.Type) (decoder, error) {
 			return nil, n.wrap(err)
 		}
 	}
-	p.warnMissing(t, missing)
+	if err := requireOptional(t, missing, names); err != nil {
+		return nil, n.wrap(err)
+	}
 	return runSteps(append(steps, constants...)), nil
 }
 
-func (p *plan) warnMissing(t reflect.Type, missing []structField) {
+// requireOptional returns an error unless each of the fields of t that lack a column may do so.
+func requireOptional(t reflect.Type, missing []structField, names []string) error {
 	for _, f := range missing {
 		if f.Type.Kind() != reflect.Pointer && !f.tag.has("optional") {
-			p.warn(fmt.Sprintf("there is no column %s, so field %s of %s keeps its zero value; if that is intended, give it the tag parquet:%q",
-				printable.Excerpt(f.names.Name), f.Name, t, f.names.Name+",optional"))
+			return fmt.Errorf("there is no column for field %s of %s; the columns are %s; "+
+				`name its column with the tag parquet:"name", or make it optional with a pointer or the tag parquet:%q`,
+				f.Name, t, columns.List(names), f.names.Name+",optional")
 		}
 	}
+	return nil
 }
 
 func runSteps(steps []step) decoder {

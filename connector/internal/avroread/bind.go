@@ -25,7 +25,6 @@ type binder struct {
 	conversions []avro.SchemaOpt
 	defaults    []addedField
 	skips       bool
-	warnings    []string
 	// columnOf maps the name of a field to that of its column, or to "" if it has several.
 	columnOf map[string]string
 	unread   string // the first column without a field
@@ -56,7 +55,7 @@ func (b *binder) bindRoot(n *node, t reflect.Type) (any, error) {
 	}
 	switch {
 	case n.kind == "record" && !isVariableDecimal(n):
-		if _, _, err := match(n, inner); err != nil {
+		if _, _, err := matchAll(n, inner); err != nil {
 			return nil, err
 		}
 	case n.kind == "union" && t == inner:
@@ -140,10 +139,9 @@ func (b *binder) bindRecord(n *node, t reflect.Type) any {
 	var found []int
 	if isStruct {
 		var err error
-		if fields, found, err = match(n, t); err != nil {
+		if fields, found, err = matchAll(n, t); err != nil {
 			return b.refuse(err)
 		}
-		b.warnOfLostFields(t)
 	}
 	name := b.newName()
 	b.names[binding{n.id, t}] = name
@@ -151,7 +149,7 @@ func (b *binder) bindRecord(n *node, t reflect.Type) any {
 	fieldOf := make([]*field, len(n.columns))
 	for i, column := range found {
 		if column == columns.Missing {
-			b.missing(record, t, fields[i])
+			b.addDefault(record, fields[i])
 		} else {
 			fieldOf[column] = &fields[i]
 		}
@@ -214,38 +212,45 @@ func match(n *node, t reflect.Type) ([]field, []int, error) {
 	return fields, found, columns.RequireAny(found, wanted, n.columns, "avro")
 }
 
-// missing gives a field without a column its default, or warns unless it is optional.
-func (b *binder) missing(record object, t reflect.Type, f field) {
+// matchAll is match, but also returns an error if a field that is neither a pointer nor has a default lacks a column.
+func matchAll(n *node, t reflect.Type) ([]field, []int, error) {
+	fields, found, err := match(n, t)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, f := range flatten(t) {
+		if f.lost {
+			return nil, nil, fmt.Errorf(`field %s of %s takes no column, because it is an embedded %s; `+
+				`name its column with the tag avro:"name", or leave it out with avro:"-"`, f.Name, describe(t), f.typ)
+		}
+	}
+	for i, f := range fields {
+		isRequired := f.preset == nil && f.typ.Kind() != reflect.Pointer
+		if isRequired && found[i] == columns.Missing {
+			return nil, nil, fmt.Errorf(`there is no column for field %s of %s; the columns are %s; `+
+				`name its column with the tag avro:"name", make it optional with a pointer or the tag avro:",default=value", `+
+				`or leave it out with avro:"-"`, f.Name, describe(t), columns.List(n.columns))
+		}
+	}
+	return fields, found, nil
+}
+
+// describe names a struct in an error.
+func describe(t reflect.Type) string {
+	if t.Name() == "" {
+		return "an unnamed struct"
+	}
+	return t.String()
+}
+
+// addDefault gives a field without a column its default, if it has one.
+func (b *binder) addDefault(record object, f field) {
 	added, err := f.defaultField(b.newName())
 	switch {
 	case err != nil:
 		b.err = err
 	case added != nil:
 		b.defaults = append(b.defaults, addedField{record, added})
-	case f.preset == nil && f.typ.Kind() != reflect.Pointer:
-		b.warn(t, f, `name its column with the tag avro:"name", or make it optional with a pointer or the tag avro:",default=value"`)
-	}
-}
-
-// warnOfLostFields warns of embedded values such as time.Time, which take no column unless
-// their tag names one.
-func (b *binder) warnOfLostFields(t reflect.Type) {
-	for _, f := range flatten(t) {
-		if f.lost {
-			b.warn(t, f, fmt.Sprintf(`an embedded %s takes a column only with the tag avro:"name", and avro:"-" leaves it out`, f.typ))
-		}
-	}
-}
-
-// warn notes once that field f of struct t stays zero.
-func (b *binder) warn(t reflect.Type, f field, remedy string) {
-	owner := t.String()
-	if t.Name() == "" {
-		owner = "an unnamed struct"
-	}
-	warning := fmt.Sprintf("no Avro column matches field %s of %s, so it keeps its zero value; %s", f.Name, owner, remedy)
-	if !slices.Contains(b.warnings, warning) {
-		b.warnings = append(b.warnings, warning)
 	}
 }
 

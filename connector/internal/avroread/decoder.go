@@ -19,8 +19,6 @@ import (
 type Decoder struct {
 	// Unread is the first column, at any depth, that has no field. It is empty if all columns have one.
 	Unread string
-	// Warnings name the fields that are not optional and have no column.
-	Warnings []string
 
 	schema   *avro.Schema
 	opts     []avro.Opt
@@ -29,8 +27,8 @@ type Decoder struct {
 }
 
 // NewDecoder matches a schema with t, at every depth, by the rules of package columns. It
-// returns an error if the outermost record matches no field or the match is ambiguous. An
-// inner record, a branch of a union or a column that does not fit is an error of Decode,
+// returns an error if the outermost record matches no field or lacks a required column, or if the match is ambiguous.
+// An inner record, a branch of a union or a column that does not fit is an error of Decode,
 // for the values that contain it.
 func NewDecoder(s *Schema, t reflect.Type) (*Decoder, error) {
 	b := newBinder(s)
@@ -38,7 +36,7 @@ func NewDecoder(s *Schema, t reflect.Type) (*Decoder, error) {
 	if err = cmp.Or(err, b.err); err != nil {
 		return nil, err
 	}
-	d := &Decoder{Warnings: b.warnings, meter: b.meter, columnOf: b.columnOf}
+	d := &Decoder{meter: b.meter, columnOf: b.columnOf}
 	d.Unread = b.unread
 	d.meter.prepare(s.root)
 	if b.skips {

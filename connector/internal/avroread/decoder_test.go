@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // encode writes strings as strings or bytes, and integers as ints, longs and branches.
@@ -126,7 +128,7 @@ func TestMatching(t *testing.T) {
 func TestMissingColumns(t *testing.T) {
 	type row struct {
 		V        int
-		Lost     string
+		Note     string `avro:",default="`
 		Pointer  *int
 		Currency *string       `avro:",default=EUR"`
 		Since    time.Time     `avro:",timestamp-micros,default=5"`
@@ -134,9 +136,16 @@ func TestMissingColumns(t *testing.T) {
 		Tags     []string      `avro:",default=[\"a\"]"`
 	}
 	reads(t, row{1, "", nil, new("EUR"), time.UnixMicro(5).UTC(), 2 * time.Millisecond, []string{"a"}}, column(`"int"`), 1)
-	if d, err := newDecoder[cell[row]](column(record("I", "v", `"int"`))); err != nil || len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0], "field Lost of avroread.row") {
-		t.Errorf("got %+v, %v, want a warning about Lost", d, err)
+	type required struct {
+		V    int
+		Lost string
 	}
+	_, err := newDecoder[required](column(`"int"`))
+	expect.Error(t, err, "no column for field Lost of avroread.required", "default=")
+	inner, err := newDecoder[cell[required]](column(record("I", "v", `"int"`)))
+	expect.NoError(t, err)
+	_, _, err = inner.Decode([]byte{2}, new(cell[required]))
+	expect.Error(t, err, "no column for field Lost of avroread.required")
 	type unfit struct {
 		N int8 `avro:",default=300"`
 	}

@@ -2,26 +2,21 @@ package avroread
 
 import (
 	"reflect"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 var timedSchema = record("R", "id", `"long"`, "time", `{"type":"long","logicalType":"timestamp-millis"}`)
 
-// warns checks that T gives one warning with the text want, or none if that is empty.
-func warns[T any](t *testing.T, want string) {
+// refusesEmbedded checks that T is refused for an embedded field.
+func refusesEmbedded[T any](t *testing.T, want string) {
 	t.Helper()
-	d, err := newDecoder[T](timedSchema)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(d.Warnings) != min(len(want), 1) || !strings.Contains(strings.Join(d.Warnings, ""), want) {
-		t.Errorf("warnings %q, want %q", d.Warnings, want)
-	}
+	_, err := newDecoder[T](timedSchema)
+	expect.Error(t, err, want, `avro:"name"`)
 }
 
 func TestEmbeddedTimes(t *testing.T) {
@@ -47,12 +42,12 @@ func TestEmbeddedTimes(t *testing.T) {
 			ID int
 		}
 	)
-	warns[plain](t, "field Time of")
-	warns[struct{ plain }](t, "field Time of")
-	warns[pointer](t, "field Time of")
-	warns[wrapped](t, "field Timestamp of")
-	warns[tagged](t, "")
-	warns[locked](t, "")
+	refusesEmbedded[plain](t, "field Time of")
+	refusesEmbedded[struct{ plain }](t, "field Time of")
+	refusesEmbedded[pointer](t, "field Time of")
+	refusesEmbedded[wrapped](t, "field Timestamp of")
+	_, err := newDecoder[locked](timedSchema)
+	expect.NoError(t, err)
 	reads(t, tagged{Time: time.UnixMilli(5).UTC(), ID: 1}, timedSchema, 1, 5)
 }
 

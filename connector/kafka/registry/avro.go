@@ -21,9 +21,9 @@ import (
 // Reading matches the columns of the writer's schema with the fields of T at every depth. A field
 // takes the column of its name or its tag avro:"name", else of an alias (avro:",alias=old"), else
 // of its json tag, else of its name without regard to case and underscores. Other columns are
-// skipped. A field without a column gets its default (avro:",default=EUR") or its zero value, with
-// one warning in the job's log unless it has a default or is a pointer. It is an error if no field
-// matches, or if a value does not fit its field. Null is the zero value. A pointer to a struct
+// skipped. A field without a column gets its default (avro:",default=EUR"), or stays nil if it is a
+// pointer. A record is undecodable if another field has no column, if no field matches, or if a value
+// does not fit its field. Null is the zero value. A pointer to a struct
 // follows the rules of the struct. Each schema is fetched when its first record is read.
 // Records of any name are accepted, with one warning at the second name; [AvroOneOf] tells types apart.
 //
@@ -152,7 +152,6 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*reader, error) {
 	if r.decoder, err = avroread.NewDecoder(writer, reflect.TypeFor[T]()); err != nil {
 		r.err = fmt.Errorf("schema %v of the registry as %s: %w", id, reflect.TypeFor[T](), err)
 	} else {
-		c.warn(by, id, r.decoder.Warnings)
 		c.meet(by, id, writer)
 		r.mark = avroread.NewDeletionMark(writer, reflect.TypeFor[T]())
 	}

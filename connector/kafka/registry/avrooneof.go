@@ -51,12 +51,12 @@ func AvroOneOf[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		Type:         sr.TypeAvro,
 		OneOf:        o,
 		NeedsImports: true,
-		Decoder: func(writer string, imports payload.Imports, warn func(string)) (func([]byte) (T, error), error) {
+		Decoder: func(writer string, imports payload.Imports, _ func(string)) (func([]byte) (T, error), error) {
 			s, err := avroread.Parse(append(imports.Texts(), writer)...)
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", payload.ErrSchema, err)
 			}
-			return typedDecoder[T](avroCaseDecoder(o, s, warn)), nil
+			return typedDecoder[T](avroCaseDecoder(o, s)), nil
 		},
 	}, c)
 	if f.cases, err = avroWriters(r, o, c, avrotype.Of[T]()); err != nil {
@@ -65,13 +65,13 @@ func AvroOneOf[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	return framedCodec[T]{framing: f}, nil
 }
 
-func avroCaseDecoder(o *payload.OneOf, s *avroread.Schema, warn func(string)) caseDecoder {
+func avroCaseDecoder(o *payload.OneOf, s *avroread.Schema) caseDecoder {
 	var branches []caseDecoder
 	for _, branch := range s.Branches() {
-		branches = append(branches, avroRecordDecoder(o, branch, warn))
+		branches = append(branches, avroRecordDecoder(o, branch))
 	}
 	if branches == nil {
-		return avroRecordDecoder(o, s, warn)
+		return avroRecordDecoder(o, s)
 	}
 	return func(src []byte) (*payload.Case, erased.Ref, error) {
 		index, size := binary.Varint(src)
@@ -82,7 +82,7 @@ func avroCaseDecoder(o *payload.OneOf, s *avroread.Schema, warn func(string)) ca
 	}
 }
 
-func avroRecordDecoder(o *payload.OneOf, s *avroread.Schema, warn func(string)) caseDecoder {
+func avroRecordDecoder(o *payload.OneOf, s *avroread.Schema) caseDecoder {
 	c := o.Find(s.Name())
 	if c == nil {
 		return refusing(o.Unknown(s.Name()))
@@ -91,9 +91,6 @@ func avroRecordDecoder(o *payload.OneOf, s *avroread.Schema, warn func(string)) 
 	decoder, err := avroread.NewDecoder(s, t)
 	if err != nil {
 		return refusing(fmt.Errorf("record %s as %s: %w", c.Name, t, err))
-	}
-	for _, warning := range decoder.Warnings {
-		warn(warning)
 	}
 	return func(src []byte) (*payload.Case, erased.Ref, error) {
 		pointer := reflect.New(t)
