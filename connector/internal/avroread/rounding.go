@@ -10,6 +10,7 @@ import (
 	"math/bits"
 	"reflect"
 	"slices"
+	"strings"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -168,20 +169,18 @@ func (r roundingChecks) record(n *node, t reflect.Type) roundingCheck {
 }
 
 // union follows the library's choice of a branch: the branch that a map with one entry names, else the
-// branch for the kind of the value, else the first branch that takes the value.
+// branch of the lowest rank that takes the value.
 func (r roundingChecks) union(n *node, t reflect.Type, column string) roundingCheck {
 	branches := slices.DeleteFunc(slices.Clone(n.children), func(b *node) bool { return b.kind == "null" })
 	var tagged []part
 	for _, b := range branches {
-		if hasTextKeys(t) {
+		if hasTextKeys(t) && isTaggable(t) {
 			for _, name := range []string{cmp.Or(b.name, b.kind), b.kind + "." + b.logical} {
 				tagged = append(tagged, part{entryOf(t, name), r.of(b, t.Elem(), column)})
 			}
 		}
 	}
-	if i := slices.IndexFunc(branches, func(b *node) bool { return b.kind == naturalKind(t) }); i >= 0 {
-		branches = slices.Insert(branches, 0, branches[i])
-	}
+	slices.SortStableFunc(branches, func(a, b *node) int { return cmp.Compare(rank(a, t), rank(b, t)) })
 	branches = slices.DeleteFunc(branches, func(b *node) bool { return !mayTake(b, t) })
 	checks := make([]roundingCheck, len(branches))
 	for i, b := range branches {
@@ -206,7 +205,20 @@ func (r roundingChecks) union(n *node, t reflect.Type, column string) roundingCh
 
 var jsonNumberType = reflect.TypeFor[json.Number]()
 
-// naturalKind returns the kind of the branch that the library tries first, or "".
+// rank returns the step in which the library tries a branch for a value of t, as its AppendEncode documents it.
+func rank(b *node, t reflect.Type) int {
+	steps := []bool{
+		t == timeType && strings.Contains(b.logical, "timestamp") || t == durationType && b.logical == "time-micros",
+		t == timeType && b.logical == "date" || t == durationType && b.logical == "time-millis",
+		b.kind == "string" && writesText(t),
+		b.kind == naturalKind(t) && b.logical == "",
+		b.kind == naturalKind(t),
+		true,
+	}
+	return slices.Index(steps, true)
+}
+
+// naturalKind returns the Avro type of t, or "".
 func naturalKind(t reflect.Type) string {
 	switch kind := t.Kind(); {
 	case kind == reflect.Float32:
@@ -232,7 +244,7 @@ func mayTake(b *node, t reflect.Type) bool {
 	case "float", "double":
 		return isNumber
 	case "string":
-		return isString || t.Kind() == reflect.Struct && isText(t)
+		return isString || writesText(t)
 	case "bytes", "fixed":
 		return b.logical == "decimal" && (isFloat(t) || t == jsonNumberType)
 	case "array":

@@ -16,13 +16,14 @@ func checkConsumed[T any](t *testing.T, union string, value T, want any) {
 	t.Helper()
 	type row struct{ V T }
 	schema := `{"type":"record","name":"row","fields":[{"name":"V","type":` + union + `}]}`
-	message, err := newAvro[row](t, newServer(t).client(), Subject("s"), Schema(schema)).Append(nil, row{value})
+	c, log := withLog(t, newAvro[row](t, newServer(t).client(), Subject("s"), Schema(schema)))
+	message, err := c.Append(nil, row{value})
 	expect.NoError(t, err)
 	var got map[string]any
 	_, err = avro.MustParse(schema).Decode(message[headerSize:], &got)
 	expect.NoError(t, err)
-	if !reflect.DeepEqual(got["V"], want) {
-		t.Errorf("a consumer reads %#v, want %#v", got["V"], want)
+	if !reflect.DeepEqual(got["V"], want) || log.Len() > 0 {
+		t.Errorf("a consumer reads %#v, want %#v; the log is %q", got["V"], want, log)
 	}
 }
 
