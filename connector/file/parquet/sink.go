@@ -93,7 +93,11 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 	e := &encoder[T]{check: f.check}
 	options := []pq.WriterOption{pq.Compression(f.codec), pq.WriteBufferSize(0)}
 	if tags, ok := tagsInsteadOf(f.conversion, reflect.TypeFor[T]()); ok {
-		options = append(options, tags...)
+		var schemaOptions []pq.SchemaOption
+		for _, tag := range tags {
+			options, schemaOptions = append(options, tag), append(schemaOptions, tag)
+		}
+		options = append(options, withGrowingBuffers(pq.SchemaOf(new(T), schemaOptions...)))
 	} else {
 		e.convertWith(f.conversion, w, options)
 		return e, releaseBuffers(e.rows.ColumnWriters())
@@ -109,31 +113,10 @@ func (f sinkFormat[T]) NewEncoder(w io.Writer) (_ filesink.Encoder[T], err error
 	return e, releaseBuffers(rows.ColumnWriters())
 }
 
-// releaseBuffers makes the buffers of a new writer grow with their data. At its first write, a column reserves a whole
-// page of 256 KiB, so one row of 100 columns would take 26 MB that Buffered does not count. Close releases that
-// buffer, and the column remains usable.
-//
-// A lower pq.PageBufferSize would also save that memory, but small pages compress badly: a file with 100 columns of
-// text grows by a third.
-func releaseBuffers(columns []*pq.ColumnWriter) error {
-	// The library computes a pointer into the first value even of an empty slice. Without memory for that value, the
-	// pointer checks of go build -race would crash the job.
-	noValues := make([]pq.Value, 0, 1)
-	for _, c := range columns {
-		if _, err := c.WriteRowValues(noValues); err != nil {
-			return err
-		}
-		if err := c.Close(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // convertWith makes the encoder write a converted copy of each record.
 func (e *encoder[T]) convertWith(c conversion, w io.Writer, options []pq.WriterOption) {
 	row := reflect.New(c.to).Elem()
-	rows := pq.NewGenericWriter[any](w, append(options, pq.SchemaOf(row.Interface()))...)
+	rows := pq.NewGenericWriter[any](w, append(options, withGrowingBuffers(pq.SchemaOf(row.Interface())))...)
 	e.rows, e.write = rows, func(records []T) (n int, bad error) {
 		converted := make([]any, 0, len(records))
 		for i := range records {

@@ -52,7 +52,7 @@ func conversionOf(t reflect.Type, tag tag, portable bool) conversion {
 
 // tagsInsteadOf reports whether the library writes the record type t like its conversion if it is
 // given other tags for t's own fields, and returns these tags. That is much faster than a copy.
-func tagsInsteadOf(c conversion, t reflect.Type) (tags []pq.WriterOption, ok bool) {
+func tagsInsteadOf(c conversion, t reflect.Type) (tags []*pq.StructTagOption, ok bool) {
 	if c.to == t {
 		return nil, true
 	}

@@ -28,8 +28,13 @@ func retainedHeap() int64 {
 // checkOpenFile limits the memory of an open file with one row, in bytes.
 func checkOpenFile[T any](t *testing.T, row T, limit int64) {
 	t.Helper()
+	checkOpenFileOf(t, PortableSinkFormat[T], row, limit)
+}
+
+func checkOpenFileOf[T any](t *testing.T, newFormat func(Compression) filesink.Format[T], row T, limit int64) {
+	t.Helper()
 	for how := Snappy; how <= Uncompressed; how++ {
-		format, open := PortableSinkFormat[T](how), make([]filesink.Encoder[T], 4)
+		format, open := newFormat(how), make([]filesink.Encoder[T], 4)
 		before := retainedHeap()
 		for i := range open {
 			var err error
@@ -55,19 +60,45 @@ func TestOpenFilesOfAWideRow(t *testing.T) {
 	checkOpenFile(t, ten[ten[ten[float64]]]{}, 1000*number)
 }
 
+// The library does not free the buffers of these columns.
+func TestOpenFilesWithDictionariesAndUUIDs(t *testing.T) {
+	type (
+		word struct {
+			V string `parquet:"v,dict"`
+		}
+		id struct {
+			V [16]byte `parquet:"v,uuid"`
+		}
+		timed struct {
+			Words ten[word]
+			At    time.Time
+		}
+	)
+	const column = 20_000
+	checkOpenFile(t, ten[word]{}, 10*column)
+	checkOpenFile(t, timed{}, 11*column)
+	checkOpenFile(t, ten[timed]{}, 110*column)
+	checkOpenFileOf(t, SinkFormat[ten[id]], ten[id]{}, 10*column)
+	checkOpenFileOf(t, SinkFormat[*ten[[16]byte]], &ten[[16]byte]{}, 10*column)
+}
+
 func TestReleasedBuffersDoNotChangeTheFile(t *testing.T) {
 	type row struct {
 		Number int64
 		Flag   bool
 		Text   string
 		Word   string `parquet:"Word,dict"`
+		Code   uint64 `parquet:"Code,dict"`
 		Fixed  [3]byte
+		ID     [16]byte `parquet:"ID,uuid"`
+		Inner  struct{ Hash [16]byte }
 		Maybe  *int64
 		List   []int32 `parquet:"List,list"`
 	}
 	rows := make([]row, 70_000) // Most columns have several pages.
 	for i := range rows {
 		rows[i] = row{Number: int64(i), Flag: i%3 == 0, Text: strconv.Itoa(i), Word: strconv.Itoa(i % 7)}
+		rows[i].Code, rows[i].ID[i%16], rows[i].Inner.Hash[0] = uint64(-i%5), byte(i), byte(i)
 		if i%2 == 0 {
 			rows[i].Maybe, rows[i].List = new(int64(i)), []int32{1, int32(i)}
 		}
