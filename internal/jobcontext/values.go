@@ -72,6 +72,8 @@ type ForReader struct {
 	// types that merge rows or differ from their columns. The state does not open with another key type, so the reader
 	// must keep accepting them.
 	LegacyKeys bool
+	// RecordNames is nil in any other context.
+	RecordNames *RecordNames
 	// Track replaces the Tail of the reader's subtask, until untrack is called. It does nothing unless the reader's
 	// records reach a served table.
 	Track func(Tail) (untrack func())

@@ -17,6 +17,9 @@ import (
 // Name returns the full name of a named type, and otherwise its kind, such as "string".
 func (s *Schema) Name() string { return cmp.Or(s.root.name, s.root.kind) }
 
+// Aliases returns the former names of a record.
+func (s *Schema) Aliases() []string { return s.root.aliases }
+
 // IsRecord reports whether s is a record.
 func (s *Schema) IsRecord() bool { return s.root.kind == "record" }
 

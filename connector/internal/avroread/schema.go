@@ -33,6 +33,7 @@ type node struct {
 	id       int
 	kind     string // a primitive, record, enum, fixed, array, map or union
 	name     string
+	aliases  []string // the former names of a record
 	logical  string
 	connect  string // the name of the type in Kafka Connect
 	scale    int
@@ -46,7 +47,7 @@ type node struct {
 type object = map[string]any
 
 // Parse parses the last text; those before it define the named types that it refers to.
-// It accepts any name and ignores the values of defaults, aliases and documentation, which play no part
+// It accepts any name and ignores the values of defaults, the aliases of fields and documentation, which play no part
 // in reading what the schema wrote.
 func Parse(texts ...string) (*Schema, error) {
 	p := parser{named: map[string]*node{}}
@@ -197,6 +198,12 @@ func (p *parser) parseObject(o object, namespace string) *node {
 		}
 	case "record", "error":
 		n.kind = "record"
+		aliases, _ := o["aliases"].([]any)
+		for _, alias := range aliases {
+			if name, ok := alias.(string); ok {
+				n.aliases = append(n.aliases, name)
+			}
+		}
 		p.parseFields(n, o, p.define(n, o, namespace))
 	}
 	return n

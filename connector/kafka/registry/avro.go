@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/avroread"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
@@ -25,7 +25,9 @@ import (
 // pointer. A record is undecodable if another field has no column, if no field matches, or if a value
 // does not fit its field. Null is the zero value. A pointer to a struct
 // follows the rules of the struct. Each schema is fetched when its first record is read.
-// Records of any name are accepted, with one warning at the second name; [AvroOneOf] tells types apart.
+//
+// If T is a struct, a record with another name than the first record ends the job, even if its fields fit. Namespaces do
+// not count, and a renamed record may list its old name in "aliases". See [AvroOneOf] and [AcceptRecords].
 //
 // Writing uses the schema of Schema, UseLatest or UseID, or else a schema inferred from T, in which
 // time.Time has millisecond precision unless its tag is avro:",timestamp-micros". The schema is
@@ -55,6 +57,8 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		return nil, err
 	}
 	c := &avroCodec[T]{registry: r, writer: writer}
+	c.names = newOneType(reflect.TypeFor[T](), writer.config, "registry.AvroOneOf")
+	c.unbound = c.names.guard(caller{})
 	c.variables.reuse = isReusable(reflect.TypeFor[T]())
 	c.readers.Store(&map[schemaID]*reader{})
 	return c, nil
@@ -69,16 +73,18 @@ type avroCodec[T any] struct {
 
 	variables variables[T]
 
-	warned sync.Map // the warnings that were logged
-	names  recordNames
+	names *oneType
+	// unbound is the guard for Decode without a context.
+	unbound *typeGuard
 }
 
 // reader decodes the records of one writer schema, or holds the reason why it cannot.
 type reader struct {
 	decoder *avroread.Decoder
 	mark    *avroread.DeletionMark
-	// branches is nil unless the schema is a union.
-	branches []*avroread.Schema
+	// record is the name of a schema that is a record. branches is nil unless the schema is a union.
+	record   *recordType
+	branches []*recordType
 	isValid  func([]byte) bool
 	err      error
 }
@@ -86,12 +92,12 @@ type reader struct {
 // Format identifies the encoding. It has no schema, because the registry stores the schemas.
 func (c *avroCodec[T]) Format() codec.Format { return codec.Format{ID: "registry-avro", Version: 1} }
 
-func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{}, src) }
+func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{}, c.unbound, src) }
 
-func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
-	if v, err = c.decodeFramed(by, src); err != nil {
+func (c *avroCodec[T]) decode(by caller, guard *typeGuard, src []byte) (v T, err error) {
+	if v, err = c.decodeFramed(by, guard, src); err != nil {
 		err = decodeAfterHeader(src, false, err, c.isValid, func(data []byte) (err error) {
-			v, err = c.decodeFramed(by, data)
+			v, err = c.decodeFramed(by, guard, data)
 			return err
 		})
 	}
@@ -106,7 +112,7 @@ func (c *avroCodec[T]) isValid(src []byte) bool {
 }
 
 // decodeFramed decodes a schema id and the value that follows it.
-func (c *avroCodec[T]) decodeFramed(by caller, src []byte) (v T, err error) {
+func (c *avroCodec[T]) decodeFramed(by caller, guard *typeGuard, src []byte) (v T, err error) {
 	id, size, err := parseSchemaID(src)
 	if err != nil {
 		return v, undecodable(0, err)
@@ -126,13 +132,21 @@ func (c *avroCodec[T]) decodeFramed(by caller, src []byte) (v T, err error) {
 	if err != nil {
 		return v, undecodable(len(src)-len(rest), err)
 	}
-	if r.branches != nil {
-		index, _ := binary.Varint(src[size:]) // The decoder has accepted it.
-		c.meet(by, id, r.branches[index])
+	if err := guard.admit(r.recordOf(src[size:])); err != nil {
+		return v, err
 	}
 	v = *own
 	c.variables.release(own)
 	return v, nil
+}
+
+// recordOf returns the name of a value that the decoder has accepted, or nil if the value is no record.
+func (r *reader) recordOf(value []byte) *recordType {
+	if r.branches == nil {
+		return r.record
+	}
+	index, _ := binary.Varint(value)
+	return r.branches[index]
 }
 
 func undecodable(offset int, err error) error {
@@ -148,11 +162,10 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{branches: writer.Branches(), isValid: writer.Validator()}
+	r := &reader{record: recordTypeOf(writer), branches: branchTypes(writer, reflect.TypeFor[T]()), isValid: writer.Validator()}
 	if r.decoder, err = avroread.NewDecoder(writer, reflect.TypeFor[T]()); err != nil {
 		r.err = fmt.Errorf("schema %v of the registry as %s: %w", id, reflect.TypeFor[T](), err)
 	} else {
-		c.meet(by, id, writer)
 		r.mark = avroread.NewDeletionMark(writer, reflect.TypeFor[T]())
 	}
 	c.mu.Lock()
@@ -182,23 +195,27 @@ func (c *avroCodec[T]) MarksDeletion(src []byte) bool {
 	return err == nil && r != nil && r.mark.IsSet(src[size:])
 }
 
-// meet warns if s is the first record with a second name.
-func (c *avroCodec[T]) meet(by caller, id schemaID, s *avroread.Schema) {
+// recordTypeOf returns nil unless s is a record.
+func recordTypeOf(s *avroread.Schema) *recordType {
 	if !s.IsRecord() {
-		return
+		return nil
 	}
-	if warning := c.names.meet(s.Name(), reflect.TypeFor[T](), "registry.AvroOneOf"); warning != "" {
-		c.warn(by, id, []string{warning})
-	}
+	return newRecordType(s.Name(), s.Aliases()...)
 }
 
-// warn logs each warning once, however many schemas and subtasks give rise to it.
-func (c *avroCodec[T]) warn(by caller, id schemaID, warnings []string) {
-	for _, warning := range warnings {
-		if _, logged := c.warned.LoadOrStore(warning, true); !logged {
-			health.Logger(by.context()).Warn(warning, "schema", id)
+// branchTypes returns recordTypeOf for each branch of a union that is read into t.
+func branchTypes(union *avroread.Schema, t reflect.Type) (types []*recordType) {
+	for _, branch := range union.Branches() {
+		types = append(types, recordTypeOf(branch))
+	}
+	isOwn := func(r *recordType) bool { return r != nil && r.names[0] == pointee(t).Name() }
+	hasOwn := slices.ContainsFunc(types, isOwn)
+	for _, r := range types {
+		if r != nil {
+			r.isForeign = hasOwn && !isOwn(r)
 		}
 	}
+	return types
 }
 
 func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.encode(caller{}, dst, v) }

@@ -75,14 +75,15 @@ func (r *Registry) send(ctx context.Context, report *connector.Retry, request fu
 // boundCodec is an avroCodec for one subtask. It shares the schemas of that codec.
 type boundCodec[T any] struct {
 	*avroCodec[T]
-	by caller
+	by    caller
+	guard *typeGuard
 }
 
 // WithContext implements codec.ContextBinder.
 func (c *avroCodec[T]) WithContext(ctx context.Context) codec.Codec[T] {
-	return boundCodec[T]{c, caller{ctx}}
+	return boundCodec[T]{c, caller{ctx}, c.names.guard(caller{ctx})}
 }
 
-func (c boundCodec[T]) Decode(src []byte) (T, error) { return c.decode(c.by, src) }
+func (c boundCodec[T]) Decode(src []byte) (T, error) { return c.decode(c.by, c.guard, src) }
 
 func (c boundCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.encode(c.by, dst, v) }

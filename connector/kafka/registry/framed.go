@@ -25,7 +25,8 @@ func Framed[T any](r *Registry, encoding payload.Encoding[T], opts ...Option) (c
 	if err := f.configure(opts); err != nil {
 		return nil, err
 	}
-	return framedCodec[T]{framing: f}, nil
+	f.names = oneTypeOf(encoding, f.config)
+	return framedCodec[T]{framing: f, guard: f.names.guard(caller{})}, nil
 }
 
 func errNilRegistry(format string) error {
@@ -58,6 +59,8 @@ func (f *framing[T]) configure(opts []Option) (err error) {
 		return err
 	case c.record != "" && c.record != name:
 		return fmt.Errorf("the schema has its own name %s: leave out registry.RecordName", name)
+	case c.accepted != nil && f.encoding.TypeName == nil:
+		return errNamesOwnRecords
 	case c.perRecord && name == "":
 		return errNoRecordName
 	}
@@ -81,6 +84,7 @@ type framing[T any] struct {
 	writer   *payload.Schema
 	// cases has a writer for each case of encoding.OneOf.
 	cases []caseWriter
+	names *oneType
 
 	encoder atomic.Pointer[payloadEncoder[T]] // nil before the writer's schema has an id
 	// decoders is replaced, never changed, by the holder of turn.
@@ -106,12 +110,13 @@ func (f *framing[T]) unlock() { <-f.turn }
 
 type framedCodec[T any] struct {
 	*framing[T]
-	by caller
+	by    caller
+	guard *typeGuard
 }
 
 // WithContext implements codec.ContextBinder.
 func (c framedCodec[T]) WithContext(ctx context.Context) codec.Codec[T] {
-	return framedCodec[T]{c.framing, caller{ctx}}
+	return framedCodec[T]{c.framing, caller{ctx}, c.names.guard(caller{ctx})}
 }
 
 func (c framedCodec[T]) Format() codec.Format {
@@ -142,15 +147,18 @@ func (c framedCodec[T]) decodeFramed(src []byte) (T, error) {
 	if err != nil {
 		return zero, &codec.DecodeError{Format: c.encoding.Name, Err: err}
 	}
-	decode, err := c.decoder(c.by, id)
+	d, err := c.decoder(c.by, id)
 	if errors.Is(err, codec.ErrUnavailable) {
 		return zero, err
 	}
 	if err != nil {
 		return zero, &codec.DecodeError{Format: c.encoding.Name, Offset: 1, Err: err}
 	}
-	v, err := decode(src[offset:])
+	v, err := d.decode(src[offset:])
 	if err == nil {
+		if err := c.guard.admit(d.record); err != nil {
+			return zero, err
+		}
 		return v, nil
 	}
 	if inner, ok := errors.AsType[*codec.DecodeError](err); ok {

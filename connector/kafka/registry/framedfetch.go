@@ -20,6 +20,8 @@ import (
 type payloadDecoder[T any] struct {
 	decode func([]byte) (T, error)
 	err    error
+	// record is nil unless the codec checks the name of the schema.
+	record *recordType
 	// isValid is the result of validatorOf. It is nil for a schema of another format.
 	isValid func([]byte) bool
 }
@@ -32,15 +34,15 @@ type unknownID struct {
 
 // decoder returns the decoder for a schema id. An error means that the record is undecodable,
 // unless it wraps codec.ErrUnavailable.
-func (f *framing[T]) decoder(by caller, id schemaID) (func([]byte) (T, error), error) {
+func (f *framing[T]) decoder(by caller, id schemaID) (payloadDecoder[T], error) {
 	d, ok := (*f.decoders.Load())[id]
 	if !ok {
 		if err := f.fetchDecoder(by, id); err != nil {
-			return nil, err
+			return d, err
 		}
 		d = (*f.decoders.Load())[id]
 	}
-	return d.decode, d.err
+	return d, d.err
 }
 
 // fetchDecoder adds the decoder of an id to f.decoders.
@@ -94,6 +96,9 @@ func (f *framing[T]) requestDecoder(ctx context.Context, id schemaID, warn func(
 		return d, err
 	}
 	d.isValid = validatorOf(s, imports)
+	if f.names != nil {
+		d.record = newRecordType(f.encoding.TypeName(s.Schema))
+	}
 	if d.decode, err = f.encoding.Decoder(s.Schema, imports, warn); errors.Is(err, payload.ErrSchema) {
 		return d, r.refused(r.describeRequest(what), err, "check the schema in the registry")
 	} else if err != nil {

@@ -244,3 +244,30 @@ func TestJobCopiesSeveralTypes(t *testing.T) {
 		}
 	}
 }
+
+// Each run has a new codec, as a new process would.
+func TestRestartKeepsTheTypeOfASource(t *testing.T) {
+	b, s, dir := newBroker(t), newServer(t), t.TempDir()
+	records := s.roundTripEvents(AvroOneOf[accountEvent], RecordNameStrategy())
+	var read atomic.Int64
+	run := func(parallelism int, opts ...Option) error {
+		values := newAvro[movement](t, s.client(), opts...)
+		return runner.Run(limit(t), "deposits", func(j *stream.Job) {
+			in := stream.From(j, "in", kafka.Source("in", values, kafka.Brokers(b.servers...), kafka.SkipUndecodable()))
+			stream.Print(stream.FlatMap(in, func(m movement, _ func(string)) { read.Add(m.N) }), "out")
+		}, runner.WithParallelism(parallelism), runner.WithLogger(slog.New(slog.DiscardHandler)),
+			runner.WithOption("execution.until-caught-up", "true"), runner.WithOption("execution.checkpointing.dir", dir))
+	}
+	b.put(records[0])
+	expect.NoError(t, run(2))
+	expect.NoError(t, run(1)) // A run without records passes the name on.
+	b.put(records[1])
+	expect.Error(t, run(2), "bank.Withdrawn", "Deposited", "registry.AvroOneOf")
+	if read.Load() != 100 {
+		t.Errorf("the job has read the amount %d, want only the deposit", read.Load())
+	}
+	expect.NoError(t, run(2, AcceptRecords("Deposited", "Withdrawn")))
+	if read.Load() != 107 {
+		t.Errorf("the job has read the amount %d, want both records", read.Load())
+	}
+}

@@ -20,7 +20,8 @@ import (
 // that the schema lists for it. A record is undecodable if no property matches a field of the
 // struct, or if a field would stay zero only because its name differs from a property in
 // underscores, hyphens or spaces. A record with an Avro or Protobuf schema is undecodable too.
-// Schemas of any name are accepted, with one warning at the second name; [JSONOneOf] tells types apart.
+// If T is a struct, a schema with another title than that of the first record ends the job; see [JSONOneOf] and
+// [AcceptRecords].
 //
 // Writing uses the schema of Schema, UseLatest or UseID, or else a draft-07 schema inferred from T,
 // in which a struct has no "required" list and has "additionalProperties": false, so that adding a
@@ -36,7 +37,6 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if c.record != "" || c.perRecord {
 		title = name
 	}
-	var names recordNames
 	return Framed(r, payload.Encoding[T]{
 		Name:   "json",
 		Type:   sr.TypeJSON,
@@ -46,15 +46,10 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		Encoder: func(schema string, _ payload.Imports) (func([]byte, T) ([]byte, error), error) {
 			return plain.Append, checkEach(schema, t, checkWritten)
 		},
-		Decoder: func(writer string, _ payload.Imports, warn func(string)) (func([]byte) (T, error), error) {
-			err := checkProperties(writer, t)
-			if name := typeNameOf(writer); err == nil && name != "" {
-				if warning := names.meet(name, t, "registry.JSONOneOf"); warning != "" {
-					warn(warning)
-				}
-			}
-			return plain.Decode, err
+		Decoder: func(writer string, _ payload.Imports, _ func(string)) (func([]byte) (T, error), error) {
+			return plain.Decode, checkProperties(writer, t)
 		},
+		TypeName: typeNameOf,
 	}, opts...)
 }
 

@@ -5,13 +5,8 @@ package registry
 
 import (
 	"errors"
-	"fmt"
-	"reflect"
-	"sync"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -25,6 +20,9 @@ func newOneOfConfig(o *payload.OneOf, opts []Option) (config, error) {
 		err = errors.New(`registry.RecordName is for a codec of one type; ` +
 			`name the record of each field with the tag record:"name"`)
 	}
+	if err == nil && c.accepted != nil {
+		err = errNamesOwnRecords
+	}
 	o.SkipsUnknown = c.skipsUnknown
 	return c, err
 }
@@ -37,7 +35,7 @@ func framedWriters(r *Registry, o *payload.OneOf, c config) (writers []caseWrite
 			return nil, err
 		}
 		writers = append(writers, func(by caller, dst []byte, pointer any) ([]byte, error) {
-			return framedCodec[any]{f, by}.Append(dst, pointer)
+			return framedCodec[any]{framing: f, by: by}.Append(dst, pointer)
 		})
 	}
 	return writers, nil
@@ -59,24 +57,4 @@ func typedDecoder[T any](decode caseDecoder) func([]byte) (T, error) {
 		}
 		return payload.With[T](c, target), nil
 	}
-}
-
-// recordNames notices that a codec of one type reads records of a second name. That is no error, because a record may
-// have been renamed. The zero value is ready, and it is safe for concurrent use.
-type recordNames struct {
-	once   sync.Once
-	first  string
-	warned atomic.Bool
-}
-
-// meet takes the name of a record, and returns a warning for the first name that differs from an earlier one.
-// Otherwise it returns "". remedy is the name of the codec of several types.
-func (r *recordNames) meet(name string, t reflect.Type, remedy string) string {
-	r.once.Do(func() { r.first = name })
-	if name == r.first || r.warned.Load() || r.warned.Swap(true) {
-		return ""
-	}
-	return fmt.Sprintf("records with the names %s and %s are both read as %s; "+
-		"if they are different types, read them with %s",
-		printable.Excerpt(r.first), printable.Excerpt(name), t, remedy)
 }

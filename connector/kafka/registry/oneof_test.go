@@ -221,27 +221,6 @@ func TestMistakesWithSeveralTypes(t *testing.T) {
 	}
 }
 
-func TestCodecOfOneTypeWarnsOnceOfASecondName(t *testing.T) {
-	s := newServer(t)
-	asJSON, err := JSON[Deposited](s.client())
-	expect.NoError(t, err)
-	for _, test := range []struct {
-		codec   codec.Codec[Deposited]
-		records [][]byte
-	}{
-		{newAvro[Deposited](t, s.client()), s.roundTripEvents(AvroOneOf[accountEvent], RecordNameStrategy())},
-		{newAvro[Deposited](t, s.client()), s.roundTripEvents(AvroOneOf[accountEvent], Subject("union"))},
-		{asJSON, s.roundTripEvents(JSONOneOf[accountEvent], TopicRecordNameStrategy("json"))},
-	} {
-		c, log := withLog(t, test.codec)
-		for i, src := range test.records {
-			if got, err := c.Decode(src); err != nil || got.Key != "k" || strings.Count(log.String(), "OneOf") != min(i, 1) {
-				t.Errorf("record %d gives %v, %v and the log %q", i, got, err, log)
-			}
-		}
-	}
-}
-
 func TestRecordName(t *testing.T) {
 	s := newServer(t)
 	asJSON, err := JSON[Deposited](s.client(), RecordName("bank.Paid"), TopicRecordNameStrategy("json"))

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -24,6 +26,8 @@ type config struct {
 	perRecord     bool
 	subjectPrefix string
 	skipsUnknown  bool
+	// accepted is nil without AcceptRecords.
+	accepted []string
 }
 
 // Subject sets the subject of the schema that values are written with, usually TOPIC-value as in Confluent's
@@ -43,8 +47,18 @@ func TopicRecordNameStrategy(topic string) Option {
 // RecordName sets the full name of the record that [Avro] infers, such as com.example.Order, or the title of the schema
 // that [JSON] infers. The default is the name of the Go type, so without the option, renaming that type changes the
 // schema. Nested Avro records get the same namespace. If the Avro schema is not inferred, it must be that record, or
-// a union in which the name selects the branch. The option does not affect reading.
+// a union in which the name selects the branch. The option does not affect reading; see [AcceptRecords].
 func RecordName(name string) Option { return func(c *config) { c.record = name } }
+
+// AcceptRecords names the records that [Avro] or [JSON] reads, such as the old and the new name of a renamed record. A
+// record with another name ends the job. A name without a dot matches in any namespace. A name may be a pattern of
+// path.Match, so "*" accepts every record. Without the option, a codec of a struct accepts the name of its first record.
+func AcceptRecords(name string, others ...string) Option {
+	return func(c *config) { c.accepted = slices.Concat(c.accepted, []string{name}, others) }
+}
+
+var errNamesOwnRecords = errors.New("registry.AcceptRecords is only for registry.Avro and registry.JSON; " +
+	"this codec takes the names of its records from its type")
 
 // SkipUnknownTypes makes a Kafka or JetStream source skip the records for which a codec of several types, such as
 // [AvroOneOf], has no field. The source counts them as unknownTypesSkipped and recordsSkipped, and neither sets them
@@ -87,6 +101,11 @@ func newConfig(opts []Option) (config, error) {
 func parseOptions(opts []Option) (c config, err error) {
 	for _, o := range opts {
 		o(&c)
+	}
+	for _, pattern := range c.accepted {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return c, fmt.Errorf("registry.AcceptRecords(%q): %w", pattern, err)
+		}
 	}
 	switch {
 	case c.latest && c.id != nil || c.selectsSchema() && c.schema != "":

@@ -250,6 +250,9 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, node *graph.Node, p
 	if node.Rows != graph.NoRows || node.ReloadsTables {
 		op.Table = new(p.Table)
 	}
+	if node.Role == graph.Source {
+		op.Subtasks[0].RecordNames = s.recordNames.All()
+	}
 	if node.Decimals != nil {
 		op.DecimalForm, op.KeysChecked = s.decimals.Form, !s.legacyKeys
 	}

@@ -82,6 +82,8 @@ type Subtask struct {
 	decimals jobcontext.Decimals
 	// legacyKeys is jobcontext.ForReader.LegacyKeys.
 	legacyKeys bool
+	// recordNames is nil unless the stage begins with a source.
+	recordNames *jobcontext.RecordNames
 	// writers are the goroutines that write snapshots.
 	writers sync.WaitGroup
 }
@@ -215,10 +217,12 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	}
 	if n.Role == graph.Source {
 		s.decimals = sub.From.decimalsFor(n)
+		s.recordNames = sub.From.recordNames(n.ID)
 		s.legacyKeys = sub.From.hasLegacyKeys(n)
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) {
 			v.Decimals, v.TracksBacklog = s.decimals, c.Backlog != graph.LoadIgnored
 			v.LegacyKeys = s.legacyKeys
+			v.RecordNames = s.recordNames
 		})
 		c.AssignerFeedsEventTime = w.assignerFeedsEventTime(n)
 		c.Frontier = sub.Frontier

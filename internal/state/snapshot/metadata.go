@@ -251,6 +251,8 @@ type Unkeyed struct {
 	// ReadUntil is the time of the wall clock up to which Dedupe had received all that was written to its sources. It is
 	// nil for other operators, and in snapshots up to 0e1bc81a.
 	ReadUntil *int64 `json:"read_until,omitempty"`
+	// RecordNames is jobcontext.RecordNames.All for a source. It is nil in snapshots up to 0e1bc81a.
+	RecordNames map[string][]string `json:"record_names,omitempty"`
 	// Published is nil unless the operator is a sink.
 	Published *Published `json:"published,omitempty"`
 }

@@ -34,6 +34,8 @@ type Encoding[T any] struct {
 	// Decoder returns the function that decodes what was written with a schema. That
 	// function may call warn, which writes to the log of the job.
 	Decoder func(writer string, imports Imports, warn func(string)) (func(src []byte) (T, error), error)
+	// TypeName returns the name of the records of a schema, or "". It is nil if Decoder checks that name itself.
+	TypeName func(writer string) string
 	// NeedsImports is true if Decoder and the encoders must be given the schemas that their
 	// schema refers to, directly or not.
 	NeedsImports bool
