@@ -132,17 +132,21 @@ func inferSchema(t reflect.Type, infer avrotype.Infer, name string, options []av
 	for t := range fieldTypes {
 		switch t.Kind() {
 		case reflect.Int64:
-			inference = append(inference, avro.CustomType{GoType: t, AvroType: "long"})
+			inference = append(inference, avro.CustomType{GoType: t, AvroType: "long", LogicalType: placeholderType})
 		case reflect.Float64:
-			inference = append(inference, avro.CustomType{GoType: t, AvroType: "double"})
+			inference = append(inference, avro.CustomType{GoType: t, AvroType: "double", LogicalType: placeholderType})
 		}
 	}
 	schema, err := infer(inference...)
 	if err != nil {
 		return nil, err
 	}
-	return avro.Parse(schema.String(), options...) // The added types would match every long and double.
+	return avro.Parse(strings.ReplaceAll(schema.String(), `"logicalType":"`+placeholderType+`",`, ""), options...)
 }
+
+// placeholderType keeps the library from shortening {"type":"long"} to "long". Snapshots have the longer text, and a
+// format with another text would be converted at the restore.
+const placeholderType = "go-field-type"
 
 // checkSchema returns an error if text is not a valid Avro schema.
 func checkSchema(text string) error {
