@@ -123,7 +123,11 @@ func TestFieldsAreMatchedByName(t *testing.T) {
 	type narrow struct {
 		N     int32  `avro:"n"`
 		User  string `avro:"user"`
-		Added string `avro:"added"`
+		Added string `avro:"added,default="`
+	}
+	_, err := read(t, source[struct{ N, Cents int32 }](container(t, visits(2), 10)))
+	if err == nil || !strings.Contains(err.Error(), "no column for field Cents") {
+		t.Errorf("a required field without a column gives %v", err)
 	}
 	got, err := read(t, source[narrow](container(t, visits(2), 10)))
 	if err != nil || !slices.Equal(got, []narrow{{0, "user-0", ""}, {1, "user-1", ""}}) {

@@ -133,7 +133,7 @@ func TestRanges(t *testing.T) {
 func TestColumnsAreMatchedByName(t *testing.T) {
 	type narrow struct {
 		N     int64  `parquet:"n"`
-		Added string `parquet:"added"`
+		Added string `parquet:"added,optional"`
 		User  string `parquet:"user"`
 	}
 	got, err := read(t, source[narrow](written(t, visits(3), 2)))

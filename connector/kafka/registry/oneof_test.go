@@ -261,7 +261,7 @@ func FuzzSeveralTypes(f *testing.F) {
 		beginsAsMessage(src)
 		if s, err := avroread.Parse(schema); err == nil {
 			s.Validator()(src)
-			decoders = append(decoders, avroCaseDecoder(o, s, func(string) {}))
+			decoders = append(decoders, avroCaseDecoder(o, s))
 		}
 		imports := payload.Imports{{Name: "deposit.json", Text: `{"required":["a"]}`}}
 		if branches, err := parseJSONBranches(schema, imports, matchURI); err == nil {

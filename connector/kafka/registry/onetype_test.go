@@ -24,7 +24,7 @@ func wantOtherType[T any](t *testing.T, c codec.Codec[T], src []byte, parts ...s
 	}
 }
 
-func wantDecoded[T any](t *testing.T, c codec.Codec[T], records ...[]byte) {
+func wantAccepted[T any](t *testing.T, c codec.Codec[T], records ...[]byte) {
 	t.Helper()
 	for _, src := range records {
 		_, err := c.Decode(src)
@@ -50,11 +50,11 @@ func TestCodecOfOneTypeRefusesASecondName(t *testing.T) {
 		deposit, withdrawal := test.records[0], test.records[1]
 		c := with()
 		for range 2 {
-			wantDecoded(t, c, deposit)
+			wantAccepted(t, c, deposit)
 			wantOtherType(t, c, withdrawal, "Withdrawn", "Deposited")
 		}
-		wantDecoded(t, with(AcceptRecords("bank.Deposited", "Withdrawn")), deposit, withdrawal)
-		wantDecoded(t, with(AcceptRecords("*")), deposit, withdrawal)
+		wantAccepted(t, with(AcceptRecords("bank.Deposited", "Withdrawn")), deposit, withdrawal)
+		wantAccepted(t, with(AcceptRecords("*")), deposit, withdrawal)
 		wantOtherType(t, with(AcceptRecords("Deposited")), withdrawal, "Withdrawn")
 	}
 }
@@ -64,8 +64,8 @@ func TestUnionShowsWhichRecordIsMeant(t *testing.T) {
 	records := s.roundTripEvents(AvroOneOf[accountEvent], Subject("union"))
 	c := newAvro[Deposited](t, s.client())
 	wantOtherType(t, c, records[1], "Withdrawn")
-	wantDecoded(t, c, records[0])
-	wantDecoded(t, newAvro[map[string]any](t, s.client()), records...)
+	wantAccepted(t, c, records[0])
+	wantAccepted(t, newAvro[map[string]any](t, s.client()), records...)
 }
 
 func TestNamespacesAndAliasesAreOneType(t *testing.T) {
@@ -76,8 +76,8 @@ func TestNamespacesAndAliasesAreOneType(t *testing.T) {
 		s.SeedSchema("s", i+1, i+1, sr.Schema{Schema: schema})
 		records = append(records, record(t, i+1, schema, Deposited{"k", 1}))
 	}
-	wantDecoded(t, newAvro[movement](t, s.client()), records...)
-	wantDecoded(t, newAvro[movement](t, s.client()), records[2], records[0])
+	wantAccepted(t, newAvro[movement](t, s.client()), records...)
+	wantAccepted(t, newAvro[movement](t, s.client()), records[2], records[0])
 }
 
 func TestEachSourceHasItsOwnType(t *testing.T) {
@@ -89,8 +89,8 @@ func TestEachSourceHasItsOwnType(t *testing.T) {
 			v.RecordNames = jobcontext.NewRecordNames(source)
 		}))
 	}
-	wantDecoded(t, subtaskOf("deposits"), records[0])
-	wantDecoded(t, subtaskOf("withdrawals"), records[1])
+	wantAccepted(t, subtaskOf("deposits"), records[0])
+	wantAccepted(t, subtaskOf("withdrawals"), records[1])
 	wantOtherType(t, subtaskOf("deposits"), records[1])
 }
 
