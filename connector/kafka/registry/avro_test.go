@@ -2,40 +2,43 @@ package registry
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
-func TestAvroMissingColumnIsLoggedOnce(t *testing.T) {
-	type wider struct {
-		ID    string
-		Value any
-		Note  *string
-	}
-	s := newServer(t)
-	var log bytes.Buffer
-	ctx := health.WithOperator(health.NewContext(t.Context(), health.NewMonitor(slog.New(slog.NewTextHandler(&log, nil)))), "orders")
-	c := newAvro[*wider](t, s.client()).(codec.ContextBinder[*wider])
-	for id := 1; id <= 2; id++ {
-		schema := strings.Replace(orderSchema, `"int"`, []string{`"int"`, `"long"`}[id-1], 1)
-		s.SeedSchema("orders-value", id, id, sr.Schema{Schema: schema})
-		if got, err := c.WithContext(ctx).Decode(record(t, id, schema, order{"a", 1})); err != nil || *got != (wider{ID: "a"}) {
-			t.Errorf("got %+v, %v", got, err)
+func TestAvroRecordWithoutARequiredColumnIsUndecodable(t *testing.T) {
+	type (
+		required struct {
+			ID    string
+			Cents int64
 		}
+		optional struct {
+			ID    string
+			Cents int64 `avro:",default=0"`
+			Note  *string
+			Own   []string `avro:"-"`
+		}
+	)
+	s := newServer(t)
+	s.SeedSchema("orders-value", 1, 1, sr.Schema{Schema: orderSchema})
+	src := record(t, 1, orderSchema, order{"a", 1})
+	_, err := newAvro[*required](t, s.client()).Decode(src)
+	expect.Error(t, err, "no column for field Cents")
+	if errors.Is(err, codec.ErrUnavailable) {
+		t.Errorf("a source could not set the record aside: %v", err)
 	}
-	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "field Value") || !strings.Contains(text, "operator=orders") {
-		t.Errorf("log: %s", text)
+	c, log := withLog(t, newAvro[optional](t, s.client()))
+	if got, err := c.Decode(src); err != nil || got.ID != "a" || log.Len() > 0 {
+		t.Errorf("got %+v, %v and the log %q", got, err, log)
 	}
 }
 

@@ -64,7 +64,7 @@ func TestAddedFields(t *testing.T) {
 		Rank     int32   `avro:"rank,default=3"`
 		Paid     bool    `avro:"paid,default=true"`
 		Rate     float64 `avro:"rate,default=1.5"`
-		Note     string  `avro:"note"`
+		Note     string  `avro:"note,default="`
 		Opt      *int64  `avro:"opt"`
 		Home     place   `avro:"home"`
 		Others   []place `avro:"others"`

@@ -55,7 +55,7 @@ func FuzzDecode(f *testing.F) {
 	r := known(f, shapeSchema, own.String())
 	r.fetches[schemaID{isGUID: true}] = r.fetches[schemaID{}]
 	f.Add(append([]byte{1}, make([]byte, 30)...))
-	read := newAvro[shape](f, r)
+	read := newAvro[shape](f, r, AcceptRecords("S", "shape"))
 	write := newAvro[shape](f, r, Subject("s")).(*avroCodec[shape])
 	write.writer.prefix.Store(&[]byte{0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, src []byte) {

@@ -262,7 +262,7 @@ func TestRestartKeepsTheTypeOfASource(t *testing.T) {
 	expect.NoError(t, run(2))
 	expect.NoError(t, run(1)) // A run without records passes the name on.
 	b.put(records[1])
-	expect.Error(t, run(2), "bank.Withdrawn", "Deposited", "registry.AvroOneOf")
+	expect.Error(t, run(2), "Withdrawn", "Deposited", "registry.AvroOneOf")
 	if read.Load() != 100 {
 		t.Errorf("the job has read the amount %d, want only the deposit", read.Load())
 	}

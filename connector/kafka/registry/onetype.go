@@ -109,7 +109,8 @@ func (o *oneType) refuse(r *recordType, reason string) error {
 		printable.Excerpt(r.full), o.goType, reason, o.oneOf)})
 }
 
-// typeGuard applies a oneType for one subtask, or for the callers outside a source. A nil typeGuard accepts every record.
+// typeGuard applies a oneType for one subtask of a source, or for the callers without a context.
+// A nil typeGuard accepts every record.
 type typeGuard struct {
 	*oneType
 	stored *jobcontext.RecordNames
@@ -121,7 +122,11 @@ func (o *oneType) guard(by caller) *typeGuard {
 	if o == nil {
 		return nil
 	}
-	return &typeGuard{oneType: o, stored: jobcontext.From(by.context()).RecordNames}
+	stored := jobcontext.From(by.context()).RecordNames
+	if by.ctx != nil && stored == nil { // A sink reads back its own log, whatever names it has given its records.
+		return nil
+	}
+	return &typeGuard{oneType: o, stored: stored}
 }
 
 // admit is called for each record that was decoded. r is nil if the record has no name.

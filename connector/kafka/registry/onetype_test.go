@@ -92,6 +92,7 @@ func TestEachSourceHasItsOwnType(t *testing.T) {
 	wantAccepted(t, subtaskOf("deposits"), records[0])
 	wantAccepted(t, subtaskOf("withdrawals"), records[1])
 	wantOtherType(t, subtaskOf("deposits"), records[1])
+	wantAccepted(t, shared.WithContext(t.Context()), records[:2]...) // as in a write-ahead log
 }
 
 func TestAcceptRecordsIsChecked(t *testing.T) {
