@@ -72,6 +72,7 @@ var tagReaders = map[string]string{
 	"connector/internal/avroread": "reads the aliases and defaults of the tag avro",
 	"connector/internal/columns":  "lists the columns of a struct for all connectors",
 	"internal/encoding/avroplan":  "follows the rules of the Avro library",
+	"internal/encoding/avrotype":  "finds the fields for which the Avro library infers a string",
 	"internal/encoding/exact":     "decides which fields state stores",
 	"internal/encoding/schema":    "adds aliases and defaults to a stored schema",
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",

@@ -76,7 +76,8 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 func TestDebeziumInAvro(t *testing.T) {
 	t.Parallel()
 	const schema = `{"type":"record","name":"Envelope","namespace":"shop.public.orders","fields":[
-		{"name":"before","type":["null",{"type":"record","name":"Value","fields":[{"name":"id","type":"int"},{"name":"text","type":["null","string"]}]}]},
+		{"name":"before","type":["null",{"type":"record","name":"Value","fields":[{"name":"id","type":"int"},{"name":"text","type":["null","string"]},
+			{"name":"ref","type":"long","default":0},{"name":"n","type":"long","default":0},{"name":"deleted","type":"boolean","default":false}]}]},
 		{"name":"after","type":["null","Value"]},
 		{"name":"source","type":{"type":"record","name":"Source","fields":[{"name":"lsn","type":"long"}]}},
 		{"name":"op","type":"string"}]}`
