@@ -98,5 +98,5 @@ func (c *coder) decodeBatch(srcs [][]byte, first unsafe.Pointer) error {
 func (c *coder) decodeDeclined(src []byte, at unsafe.Pointer) error {
 	v := reflect.NewAt(c.typ, at)
 	v.Elem().SetZero()
-	return c.reference.decode(src, v.Interface())
+	return c.validate(src, v)
 }

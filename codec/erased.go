@@ -24,6 +24,14 @@ func (coders) Default(t avrotype.Type) (any, error) { return defaultCoder(t) }
 
 func (coders) JSON(t reflect.Type) any { return jsonCoder(t) }
 
+func (coders) JSONInput(t reflect.Type) func([]byte, erased.Ref) error {
+	return jsonCoder(t).decodeInput
+}
+
+func (coders) JSONColumn(t reflect.Type) func([]byte, erased.Ref) error {
+	return jsonColumnCoder(t).decodeInput
+}
+
 func (coders) State(t avrotype.Type) (any, error) { return stateCoder(t) }
 
 func (coders) Row(t avrotype.Type) (any, bool) { return found(tableCoder(t)) }

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/json"
 	"reflect"
 	"unsafe"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -131,6 +133,17 @@ func LibraryPair(t reflect.Type) (PlanPair, error) {
 			return err
 		},
 	}, err
+}
+
+// UnmarshalInput is encoding/json with the differences that JSON documents.
+func UnmarshalInput(src []byte, v any) error {
+	if err := json.Unmarshal(src, v); err != nil {
+		return err
+	}
+	if err := restoreIntegers(src, v); err != nil {
+		return err
+	}
+	return jsonfields.NewChecker(reflect.TypeOf(v).Elem()).Check(src)
 }
 
 // JSONPair is the JSON plan of a type that is built at run time, and its reference.

@@ -167,6 +167,9 @@ func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
 		*(*time.Time)(v.Addr().UnsafePointer()), err = timetext.ParseZoned(b)
 	case anyJSONNode:
 		err = json.Unmarshal(bytes.Clone(b), target) // A method may retain or change its argument.
+		if err == nil {
+			err = restoreIntegers(b, target)
+		}
 	case messageNode:
 		err = n.message.Decode(b, v.Addr().UnsafePointer())
 	case binaryNode:

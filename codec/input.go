@@ -28,17 +28,27 @@ func (c *coder) decodeInput(src []byte, v erased.Ref) error {
 	if c.decodeFast(marshaler.Input, src, v.Raw(c.typ)) {
 		return nil
 	}
+	return c.decodeInputByReference(src, v)
+}
+
+// decodeInputByReference is decodeByReference for bytes that may be invalid.
+func (c *coder) decodeInputByReference(src []byte, v erased.Ref) error {
 	own, to := reflect.New(c.typ), erased.Borrow(v).Reflect(c.typ).Elem()
-	err := decodeFrom(c.reference, marshaler.Input, src, own.Interface())
-	if err != nil && c.decodesAsStored(src, own) && readback.InProgress() {
-		err = nil
-	}
-	if err != nil {
+	if err := c.validate(src, own); err != nil {
 		to.SetZero()
 		return err
 	}
 	to.Set(own.Elem())
 	return nil
+}
+
+// validate lets the reference decode input into the zero value at pointer.
+func (c *coder) validate(src []byte, pointer reflect.Value) error {
+	err := decodeFrom(c.reference, marshaler.Input, src, pointer.Interface())
+	if err != nil && c.decodesAsStored(src, pointer) && readback.InProgress() {
+		return nil
+	}
+	return err
 }
 
 // decodesAsStored decodes invalid input into the target of pointer, and reports whether it is valid as stored bytes.

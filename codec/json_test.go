@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // document has members of every kind that decoders treat specially.
@@ -67,7 +69,7 @@ func oddJSON() []string {
 // compareJSON decodes by the codec and by encoding/json, which must agree.
 func compareJSON(t *testing.T, in string) {
 	var want document
-	wantErr := json.Unmarshal([]byte(in), &want)
+	wantErr := UnmarshalInput([]byte(in), &want)
 	src := []byte(in)
 	got, err := JSON[document]().Decode(src)
 	if string(src) != in {
@@ -81,7 +83,8 @@ func compareJSON(t *testing.T, in string) {
 		t.Fatalf("%.80q: error %v, encoding/json has %v", in, err, wantErr)
 	case err != nil:
 		var d *DecodeError
-		if !errors.As(err, &d) || d.Offset < 0 || d.Offset > len(in) {
+		_, isMistake := errors.AsType[*jsonfields.MistakeError](err)
+		if !isMistake && (!errors.As(err, &d) || d.Offset < 0 || d.Offset > len(in)) {
 			t.Fatalf("%.80q: error %v", in, err)
 		}
 		if !reflect.DeepEqual(got, document{}) {

@@ -143,7 +143,7 @@ func FuzzFieldTypes(f *testing.F) {
 	c := JSON[produced]()
 	f.Fuzz(func(t *testing.T, src []byte) {
 		var want produced
-		wantErr := stdjson.Unmarshal(src, &want)
+		wantErr := UnmarshalInput(src, &want)
 		got, err := c.Decode(src)
 		if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(got, want) {
 			t.Fatalf("got %+v, %v, want %+v, %v", got, err, want, wantErr)

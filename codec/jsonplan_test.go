@@ -66,7 +66,7 @@ func plainJSON() []string {
 func comparePlain(t *testing.T, in string) {
 	t.Helper()
 	var want plain
-	wantErr := json.Unmarshal([]byte(in), &want)
+	wantErr := UnmarshalInput([]byte(in), &want)
 	c := JSON[plain]().(BatchDecoder[plain])
 	src := []byte(in)
 	good := []byte(`{"key":"before","inner":{"name":"it"}}`)

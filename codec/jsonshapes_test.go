@@ -83,7 +83,7 @@ func compareJSONDecoding(t *testing.T, p codec.JSONPair, src []byte) bool {
 		return false
 	}
 	clear(input) // The value must not alias it.
-	for i, decode := range []func([]byte, any) error{json.Unmarshal, p.Decode} {
+	for i, decode := range []func([]byte, any) error{codec.UnmarshalInput, p.Decode} {
 		want := reflect.New(p.Type)
 		if err := decode(src, want.Interface()); err != nil || !identical(got, want) {
 			t.Fatalf("%v: the plan decodes %s as\n%#v, library %d as\n%#v (error %v)", p.Type, src, got.Elem(), i, want.Elem(), err)
@@ -121,6 +121,7 @@ func compareJSONType(t *testing.T, seed uint64, src []byte) (planned int) {
 		_ = json.Indent(&spaced, got, " ", "\t")
 		compareJSONDecoding(t, p, spaced.Bytes())
 		compareJSONDecoding(t, p, bytes.ToLower(got))
+		compareJSONDecoding(t, p, bytes.Replace(got, []byte(`":`), []byte(`_":`), 1+r.IntN(3)))
 		for range 12 {
 			compareJSONDecoding(t, p, mutateJSON(r, got))
 		}

@@ -55,7 +55,7 @@ func sameAsStandard[T any](t *testing.T, v T, inputs ...string) {
 	}
 	for _, in := range append(inputs, string(want)) {
 		var want T
-		wantErr := json.Unmarshal([]byte(in), &want)
+		wantErr := UnmarshalInput([]byte(in), &want)
 		got, err := c.Decode([]byte(in))
 		if (err == nil) != (wantErr == nil) || err == nil && !same(got, want) {
 			t.Errorf("%T: %s decoded as %+v, %v; encoding/json has %+v, %v", v, in, got, err, want, wantErr)

@@ -75,10 +75,16 @@ func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {
 
 func (c *batched[T]) Decode(src []byte) (v T, err error) {
 	if c.json == nil {
-		err = (*coder)(c).DecodeInto(src, erased.RefTo(&v))
+		err = (*coder)(c).decodeInput(src, erased.RefTo(&v))
 	} else if !c.json.Decode(src, unsafe.Pointer(&v)) {
-		err = (*coder)(c).decodeByReference(src, erased.RefTo(&v))
+		err = (*coder)(c).decodeInputByReference(src, erased.RefTo(&v))
 	}
+	return v, err
+}
+
+// ReadBack is for readback.Decode.
+func (c *batched[T]) ReadBack(src []byte) (v T, err error) {
+	err = (*coder)(c).DecodeInto(src, erased.RefTo(&v))
 	return v, err
 }
 

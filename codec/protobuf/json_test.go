@@ -62,7 +62,7 @@ const shipmentJSON = `{"id":"1","list":[{"count":2},null,{}],"by_id":{"-3":[{"co
 
 func roundTripsAs[T any](t *testing.T, want T, text string) {
 	t.Helper()
-	c := codec.StrictJSON[T]()
+	c := codec.JSON[T]()
 	if got, err := c.Append(nil, want); err != nil || string(got) != text {
 		t.Errorf("got  %s, %v\nwant %s", got, err, text)
 	}

@@ -25,6 +25,10 @@ type blocks struct {
 	filled int   // number of valid bytes in buf
 	at     int64 // the offset of buf[line]
 	atEOF  bool
+
+	// number is the number of the line at buf[counted], or 0 if the lines before it have not been read.
+	number  int64
+	counted int
 }
 
 // openBlocks opens a part at its first unread line. A line belongs to the part in which it begins.
@@ -82,6 +86,11 @@ func (b *blocks) moveTo(offset int64) (err error) {
 	b.line = 0
 	b.filled = 0
 	b.atEOF = false
+	b.counted = 0
+	b.number = 0
+	if offset <= b.mark {
+		b.number = 1
+	}
 	b.file, err = b.seek(offset)
 	return err
 }
@@ -110,8 +119,10 @@ func (b *blocks) skipLine() error {
 // fill reads more, making room for it first.
 func (b *blocks) fill() error {
 	if b.line > 0 {
+		b.countLines(b.line)
 		b.filled = copy(b.buf, b.buf[b.line:b.filled])
 		b.line = 0
+		b.counted = 0
 	}
 	if b.filled == len(b.buf) {
 		larger := make([]byte, 2*len(b.buf))
@@ -148,7 +159,7 @@ func (b *blocks) next() (block []byte, at int64, err error) {
 		searched = b.floor(have)
 		switch {
 		case have-b.unit() > b.limit:
-			return nil, 0, b.tooLong()
+			return nil, 0, b.tooLong(b.at)
 		case b.atEOF && have > 0:
 			return b.take(have), at, nil
 		case b.atEOF:
@@ -200,8 +211,8 @@ func (b *blocks) take(n int) []byte {
 	return block
 }
 
-func (b *blocks) tooLong() error {
-	return fmt.Errorf("the line at offset %d is longer than %d bytes; check that the file consists of lines, or raise the limit with file.MaxLine", b.at, b.limit)
+func (b *blocks) tooLong(offset int64) error {
+	return fmt.Errorf("the line at %s is longer than %d bytes; check that the file consists of lines, or raise the limit with file.MaxLine", b.locate(offset), b.limit)
 }
 
 func (b *blocks) close() error {

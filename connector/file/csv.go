@@ -100,14 +100,16 @@ func MonthFirst() CSVOption { return func(c *csvConfig) { c.order = monthFirst }
 // skips or repeats there is undecodable. By default, or with nil, they are read as UTC, with
 // one warning.
 //
-// The option applies to fields of the type time.Time. A codec.Timestamp reads such a time as UTC, and
-// the job warns of that at its start.
+// The option applies to time.Time, to codec.Timestamp and to types that inherit its UnmarshalText. Without
+// the option, a codec.Timestamp confirms UTC and causes no warning.
 func TimeZone(zone *time.Location) CSVOption { return func(c *csvConfig) { c.zone = zone } }
 
 // CSV returns a format that reads comma-separated values (RFC 4180) into structs.
 //
-// The header names the columns. Up to 30 lines above it, such as a title, are skipped with a
-// warning. A field maps to the column named by its csv:"name" tag or by its own name, or else by
+// The header names the columns. Up to 30 lines above it, such as a title, are skipped. But
+// such a line is undecodable if it has a value in every column and would decode as a record.
+//
+// A field maps to the column named by its csv:"name" tag or by its own name, or else by
 // its json tag, or else to a column whose name differs from these only in case, underscores,
 // hyphens and spaces. A field with csv:"-" is ignored, and the column of a field with
 // csv:"name,optional" or only json:"-" may be absent. Columns without a field are ignored. The
@@ -178,6 +180,8 @@ func (f csvFormat[T]) Open(p *Part) (RecordReader[T], error) {
 type csvReader[T any] struct {
 	csvScanner
 	row *row[T]
+	// misplaced holds the records above the header, until Read reports them.
+	misplaced []misplacedRecord
 }
 
 // open reads the header and moves to the part's first record.
@@ -193,6 +197,9 @@ func (r *csvReader[T]) open(columns []column) error {
 	if r.row, err = bind[T](columns, h, newCellParser(r.config, r.part.Warn)); err != nil {
 		return err
 	}
+	if r.beginsFile() {
+		r.misplaced = r.recordsInTitle(h.names, r.row.set)
+	}
 	return r.enterPart(r.at)
 }
 
@@ -200,6 +207,10 @@ func (r *csvReader[T]) Read(into *splitreader.Batch[T], n int) error {
 	from := r.at
 	into.Position = linePosition
 	defer func() { into.End, into.Epoch = r.at, r.epoch }()
+	if err := r.reportMisplaced(r.misplaced); err != nil {
+		return err
+	}
+	r.misplaced = nil
 	for len(into.Vals) < n && r.at-from < blockBytes {
 		if r.at >= r.to {
 			return io.EOF
@@ -224,12 +235,12 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 		r.lines = r.fieldLine
 		return r.undecodableLines(begin, r.take(r.fieldEnd), err)
 	case isSyntax(err):
-		return r.part.Undecodable(begin, r.take(r.fieldEnd), err)
+		return r.undecodable(begin, r.take(r.fieldEnd), err)
 	default:
-		return fmt.Errorf("at offset %d: %w", begin, err)
+		return fmt.Errorf("at %s: %w", r.locate(begin), err)
 	}
 	if r.lines > 1 && r.to < r.part.Size && begin+int64(r.end) > r.to+int64(r.lastSize)-1 {
-		return connector.Fatal(fmt.Errorf("the record at offset %d has several lines and crosses the end of a range; remove file.OneLinePerRecord, or close the quote", begin))
+		return connector.Fatal(fmt.Errorf("the record at %s has several lines and crosses the end of a range; remove file.OneLinePerRecord, or close the quote", r.locate(begin)))
 	}
 	raw := r.take(r.end)
 	if r.count == 0 {
@@ -245,7 +256,7 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	case r.lines > 1:
 		return r.undecodableLines(begin, raw, err)
 	default:
-		return r.part.Undecodable(begin, raw, err)
+		return r.undecodable(begin, raw, err)
 	}
 	return nil
 }
@@ -258,7 +269,7 @@ func (r *csvReader[T]) decodeRow() (err error) {
 // undecodableLines reports an undecodable record of several lines.
 func (r *csvReader[T]) undecodableLines(begin int64, raw []byte, err error) error {
 	r.part.Warn("file source: an undecodable CSV record has several lines; if a quote was left open, other rows are lost with it")
-	return r.part.Undecodable(begin, raw, fmt.Errorf("%w (a quote joins %d lines into this record)", err, r.lines))
+	return r.undecodable(begin, raw, fmt.Errorf("%w (a quote joins %d lines into this record)", err, r.lines))
 }
 
 // skipsEmptyRow decides about a row of blank fields. err is the result of decoding it.

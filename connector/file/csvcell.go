@@ -10,7 +10,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // cellParser converts the values of a CSV file to the types of fields.
@@ -30,6 +32,9 @@ var errEmpty = errors.New("the value is empty; a field that is a pointer takes i
 // setterOf makes the function that fills a field.
 func (c *cellParser) setterOf(v reflect.Value) (func(string) error, error) {
 	p := v.Addr()
+	if timestamp, ok := timestampIn(v); ok {
+		return c.timestampSetter(timestamp), nil
+	}
 	switch t := p.Interface().(type) {
 	case *time.Time:
 		return assign(p, c.times.parse), nil
@@ -74,6 +79,34 @@ func (c *cellParser) setterOf(v reflect.Value) (func(string) error, error) {
 		return c.pointed(v)
 	}
 	return nil, fmt.Errorf("CSV cannot fill a %s; give the type an UnmarshalText method", v.Type())
+}
+
+// timestampIn returns the codec.Timestamp that the addressable v is, or from which it inherits UnmarshalText.
+func timestampIn(v reflect.Value) (_ *codec.Timestamp, ok bool) {
+	if v.Type() == reflect.TypeFor[codec.Timestamp]() {
+		return (*codec.Timestamp)(v.Addr().UnsafePointer()), true
+	}
+	if !marshaler.InheritsUnmarshalText(v.Type()) {
+		return nil, false
+	}
+	for f, field := range v.Fields() {
+		if f.Anonymous && unmarshalsText(f.Type) {
+			return timestampIn(field)
+		}
+	}
+	return nil, false
+}
+
+// timestampSetter reads a codec.Timestamp like a time.Time. Its type confirms UTC as the default, so it does not warn.
+func (c *cellParser) timestampSetter(t *codec.Timestamp) func(string) error {
+	times := timeParser{order: c.times.order, zone: c.times.zone}
+	return func(s string) (err error) {
+		if times.zone == nil && t.UnmarshalText([]byte(s)) == nil { // This is the faster parser.
+			return nil
+		}
+		t.Time, err = times.parse(s)
+		return err
+	}
 }
 
 // assign parses into a field of the kind of V.

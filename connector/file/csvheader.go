@@ -61,13 +61,13 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 			break
 		}
 		if err != nil {
-			return header{}, fmt.Errorf("header: %w", err)
+			return header{}, fmt.Errorf("header: at %s: %w", s.locate(s.at), err)
 		}
 		size := s.end
 		if len(line) > 0 && !s.isComment(line) {
 			h := s.bestHeader(fields, plausible(separators, line))
 			if h.err == nil {
-				h = s.acceptHeader(fields, separators, h, titles > 0)
+				h = s.acceptHeader(fields, separators, h)
 				return h, h.err
 			}
 			titles++
@@ -78,7 +78,11 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 				return h, h.err
 			}
 		}
-		s.take(size)
+		if titles == 0 { // The comments at the top of a file have no limit, so they are not kept.
+			s.take(size)
+		} else {
+			s.takeTitle(size)
+		}
 	}
 	best.comma = separators[0] // for a file without records
 	return best, best.err
@@ -87,13 +91,14 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 // acceptHeader consumes all up to the end of the header. A title can contain the names of the
 // required fields, so h may be one. It is taken for a title only if the next line matches more
 // fields and has more names. Any other early row that could be the header causes a warning.
-func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header, titled bool) header {
+func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header) header {
+	begin := 0 // of the header
 	filled := len(slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" }))
 	for rows, lines, offset := 0, 0, h.end; lines < maxTitleLines && offset < maxTitleBytes; lines++ {
 		later := s.rivalHeader(fields, separators, offset)
 		wider := rows == 0 && later.count > filled
 		if wider && later.complete && later.named > h.matched {
-			h, titled = later.header, true
+			h, begin = later.header, offset
 			break
 		}
 		if later.named >= h.matched || wider && later.named > 0 {
@@ -109,10 +114,8 @@ func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header
 			rows++
 		}
 	}
-	if titled {
-		s.part.Warn("file source skips the lines above the header of a CSV file")
-	}
-	s.take(h.end)
+	s.takeTitle(begin)
+	s.take(h.end - begin)
 	return h
 }
 

@@ -109,7 +109,7 @@ func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
 
 func TestCSVWarnings(t *testing.T) {
 	for content, warning := range map[string]string{
-		"Title\nV,W\n": "above the header", "V,W\n,\n": "file.SkipEmptyRows", "V,W\n2026-03-01,\n": "file.TimeZone", "V,W\n\"1,2\n3\",4\n": "several lines",
+		"V,W\n,\n": "file.SkipEmptyRows", "V,W\n2026-03-01,\n": "file.TimeZone", "V,W\n\"1,2\n3\",4\n": "several lines",
 	} {
 		var log bytes.Buffer
 		start(t, source(CSV[value[time.Time]](), content, SkipUndecodable()), 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
@@ -268,7 +268,7 @@ func FuzzCSVContent(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, content string) {
 		p := NewPart(t.Context(), FS(files("f", content)), cut(Info{Path: "f", Size: int64(len(content))}, 0)[0], BySuffix)
-		p.undecodable = func(int64, []byte, error) error { return nil }
+		p.undecodable = func(recordStart, []byte, error) error { return nil }
 		r, err := CSV[typed](DecimalComma(), Thousands('.'), DayFirst()).Open(p)
 		if err != nil {
 			return

@@ -24,6 +24,9 @@ type csvScanner struct {
 	// singleLine makes a quote that is open at the end of a line an error.
 	singleLine bool
 
+	// title holds the lines above the header.
+	title title
+
 	// The result of scan. Offsets count from the current position.
 	fields    []string // the first of count
 	quoted    []int    // the indexes of the fields that were in quotes

@@ -43,13 +43,16 @@ type UndecodableError struct {
 	// Position is where the record begins: a byte offset in the file's decompressed content, or a
 	// position that the format defines.
 	Position int64
+	// Line is the number of the record's first line in a text file, counted from 1. It is 0 in other formats, and if the
+	// reader has not started at the beginning of the file, as in a later range or after a restore.
+	Line int64
 	// Err is the decoder's error.
 	Err error
 }
 
 // Error returns the path, the position, the cause and the options that skip such records.
 func (e *UndecodableError) Error() string {
-	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; use file.SkipUndecodable or file.OnUndecodable to skip such records", printable.Line(e.Path), e.Position, printable.Cause(e.Err))
+	return fmt.Sprintf("file source: cannot decode the record of %s at %s: %v; use file.SkipUndecodable or file.OnUndecodable to skip such records", printable.Line(e.Path), recordStart{e.Position, e.Line}, printable.Cause(e.Err))
 }
 
 // Unwrap returns the decoder's error.

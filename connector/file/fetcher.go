@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/decodelimit"
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -40,7 +39,6 @@ type fetcher[T any] struct {
 	batch *splitreader.Batch[T]
 
 	warning splitreader.PanicWarning
-	sampler jsonloss.Sampler
 	// warned holds the messages of Part.Warn that have been logged.
 	warned map[string]bool
 }
@@ -171,30 +169,29 @@ func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
 func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
 	p.warning = &f.warning
-	p.sampler = &f.sampler
 	p.charset = f.config.charset
 	p.warn = func(message string) { f.warnOnce(message, p.Path) }
 	failing := p.undecodable
-	p.undecodable = func(position int64, raw []byte, err error) error {
+	p.undecodable = func(at recordStart, raw []byte, err error) error {
 		switch {
 		case errors.Is(err, codec.ErrUnavailable):
-			return fmt.Errorf("decode the record at position %d: %w", position, err)
+			return fmt.Errorf("decode the record at %s: %w", at, err)
 		case badrecord.SetsAside(f.ctx, err, f.config.undecodable != nil):
 			f.counter.Count("recordsUndecodable", 1)
-			f.batch.SetAside(connector.BadRecord{Data: raw, Position: fmt.Sprintf("position %d", position), EventTime: connector.NoTimestamp, Err: err})
+			f.batch.SetAside(connector.BadRecord{Data: raw, Position: fmt.Sprintf("position %d", at.position), EventTime: connector.NoTimestamp, Err: err})
 			return nil
 		case badrecord.IsPanic(err):
-			return badrecord.WithRemedy(f.ctx, fmt.Errorf("decode the record at position %d: %w", position, err))
+			return badrecord.WithRemedy(f.ctx, fmt.Errorf("decode the record at %s: %w", at, err))
 		case f.config.undecodable != nil:
-			bad := Undecodable{Path: p.Path, Position: position, Raw: slices.Clone(raw), Err: err}
+			bad := Undecodable{Path: p.Path, Position: at.position, Line: at.line, Raw: slices.Clone(raw), Err: err}
 			if err := f.config.undecodable(bad); err != nil {
-				return fmt.Errorf("the file.OnUndecodable handler failed at position %d: %w", position, err)
+				return fmt.Errorf("the file.OnUndecodable handler failed at %s: %w", at, err)
 			}
 		case !f.config.skip:
-			return badrecord.WithRemedy(f.ctx, failing(position, raw, err))
+			return badrecord.WithRemedy(f.ctx, failing(at, raw, err))
 		}
 		f.counter.Count("recordsUndecodable", 1)
-		connector.ReportSkipped(f.counter, 1, fmt.Sprintf("%s at position %d", p.Path, position), err)
+		connector.ReportSkipped(f.counter, 1, fmt.Sprintf("%s at %s", p.Path, at), err)
 		return nil
 	}
 	return p

@@ -248,9 +248,10 @@ func SkipUndecodable() Option { return func(c *sourceConfig) { c.skip = true } }
 
 // Undecodable is a record that could not be decoded.
 type Undecodable struct {
-	// Path and Position locate the record, as in UndecodableError.
+	// Path, Position and Line locate the record, as in UndecodableError.
 	Path     string
 	Position int64
+	Line     int64
 	// Raw holds the record's bytes, as far as the format can provide them.
 	Raw []byte
 	// Err is the decoder's error.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/printable"
 )
@@ -41,9 +40,8 @@ type Part struct {
 	compression Compression
 	detect      bool     // text formats may find another compression in the content
 	charset     *charset // nil: not set
-	undecodable func(position int64, raw []byte, err error) error
+	undecodable func(at recordStart, raw []byte, err error) error
 	warning     *splitreader.PanicWarning // may be nil
-	sampler     *jsonloss.Sampler         // may be nil
 	warn        func(message string)      // may be nil
 }
 
@@ -51,8 +49,8 @@ type Part struct {
 // creates the parts. Its Undecodable method always returns an [UndecodableError].
 func NewPart(ctx context.Context, s Storage, split Split, how Compression) *Part {
 	p := &Part{Split: split, ctx: ctx, storage: s, compression: how.of(split.Path), detect: how == BySuffix}
-	p.undecodable = func(position int64, _ []byte, err error) error {
-		return &UndecodableError{p.Path, position, err}
+	p.undecodable = func(at recordStart, _ []byte, err error) error {
+		return &UndecodableError{Path: p.Path, Position: at.position, Line: at.line, Err: err}
 	}
 	return p
 }
@@ -94,7 +92,7 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 // the returned error. Call it within Read, after the earlier records and before the later records are
 // appended, and move the batch's End past the record.
 func (p *Part) Undecodable(position int64, raw []byte, err error) error {
-	return p.undecodable(position, raw, printable.Cause(err))
+	return p.undecodable(recordStart{position: position}, raw, printable.Cause(err))
 }
 
 // Warn logs a warning with the name of the file. A subtask logs each message once, however

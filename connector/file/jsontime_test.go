@@ -51,7 +51,7 @@ func TestJSONLinesReadTheTimesOfCSV(t *testing.T) {
 		content += strings.Repeat(timedText(text, text), 2) + timedText(rfc, text)
 		standard += strings.Repeat(timedText(rfc, text), 3)
 	}
-	for _, format := range []Format[timedLine]{JSONLines[timedLine](), LinesOf(codec.StrictJSON[timedLine]())} {
+	for _, format := range []Format[timedLine]{JSONLines[timedLine](), LinesOf(codec.JSON[timedLine]())} {
 		if got, wanted := read(t, source(format, content)), read(t, source(format, standard)); len(got) != 18 || !reflect.DeepEqual(got, wanted) {
 			t.Errorf("got %v, want %v", got, wanted)
 		}

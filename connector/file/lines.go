@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -93,8 +92,7 @@ func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
 			}
 		}
 		if size > r.blocks.limit && len(line) > r.blocks.limit {
-			r.blocks.at = at
-			return r.blocks.tooLong()
+			return r.blocks.tooLong(at)
 		}
 		rest, at = rest[size:], at+int64(size)
 		into.Append(line, connector.NoTimestamp, at)
@@ -115,9 +113,8 @@ func LinesOf[T any](c codec.Codec[T], opts ...LineOption) Format[T] {
 	return decodedLines[T]{newLineConfig(opts), c}
 }
 
-// JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON]. It warns
-// if a sample of the lines has one of the mistakes that [codec.StrictJSON] refuses, and if any line
-// fills no field, as a total below the records does.
+// JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON]. A line that
+// fills no field, such as a total below the records, is therefore undecodable.
 //
 // Besides RFC 3339, a time.Time accepts the strings that [CSV] accepts without options, such as
 // "2026-03-04 10:00:00Z". A time without an offset is in UTC, with a warning.
@@ -136,10 +133,6 @@ func (l decodedLines[T]) Open(p *Part) (RecordReader[T], error) {
 		return nil, err
 	}
 	r := &decodedReader[T]{blocks: b, codec: l.codec, isJSON: l.codec.Format().ID == codec.JSON[struct{}]().Format().ID}
-	if r.isJSON && p.sampler != nil {
-		r.sampler = p.sampler
-		r.sampler.Start(reflect.TypeFor[T](), p.Warn)
-	}
 	if r.isJSON {
 		r.times = newJSONTimes(reflect.TypeFor[T](), p.Warn)
 	}
@@ -155,8 +148,7 @@ type decodedReader[T any] struct {
 	// keepBlank makes blank lines records. isJSON refuses invalid UTF-8, which JSON
 	// decoders replace without an error.
 	keepBlank, isJSON bool
-	sampler           *jsonloss.Sampler // may be nil
-	times             *jsonTimes        // nil unless isJSON is set
+	times             *jsonTimes // nil unless isJSON is set
 	// rewrites is true if the last line that decodeLine has seen had a time that is not RFC 3339.
 	rewrites bool
 
@@ -208,8 +200,7 @@ func (r *decodedReader[T]) collect(n int) error {
 	for len(r.lines) < n && len(r.rest) > 0 && r.at < r.blocks.to {
 		line, size := r.blocks.cutLine(r.rest)
 		if len(line) > r.blocks.limit {
-			r.blocks.at = r.at
-			return r.blocks.tooLong()
+			return r.blocks.tooLong(r.at)
 		}
 		if r.suspect {
 			line = r.convert(line)
@@ -254,7 +245,6 @@ func (r *decodedReader[T]) decodeAll(into *splitreader.Batch[T]) (bool, error) {
 	if !ok {
 		return false, err
 	}
-	r.observe(into, r.lines)
 	for _, s := range r.spans {
 		into.Times = append(into.Times, connector.NoTimestamp)
 		into.Ends = append(into.Ends, s.end)
@@ -271,21 +261,14 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 			v, err = r.decodeLine(line)
 		}
 		if err != nil {
-			if err := r.blocks.part.Undecodable(r.spans[i].begin, line, r.explain(line, err)); err != nil {
+			if err := r.blocks.undecodable(r.spans[i].begin, line, r.explain(line, err)); err != nil {
 				return err
 			}
 			continue
 		}
 		into.Append(v, connector.NoTimestamp, r.spans[i].end)
-		r.observe(into, r.lines[i:i+1])
 	}
 	return nil
-}
-
-// observe shows the sampler the lines from which the last values of the batch were decoded.
-func (r *decodedReader[T]) observe(into *splitreader.Batch[T], lines [][]byte) {
-	r.sampler.Observe(lines...)
-	r.sampler.ObserveZeros(&into.Vals, lines)
 }
 
 // decodeLine rewrites the times of a JSON line if the codec refuses them. A refusal costs much more

@@ -99,7 +99,7 @@ func TestLineLimit(t *testing.T) {
 		}
 		want(t, read(t, src("0123456789\r\n0123456789\n0123456789")), "0123456789", "0123456789", "0123456789")
 		for _, content := range []string{"ab\n0123456789X\nc\n", "ab\n0123456789X"} {
-			expect.Error(t, fails(t, src(content)), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")
+			expect.Error(t, fails(t, src(content)), "d/f", "position 3 (line 2)", "longer than 10 bytes", "file.MaxLine")
 		}
 		decoded := Source("d/f", LinesOf(codec.String(), MaxLine(10), blockOf(block)), In(FS(files("d/f", "ab\n0123456789X\nc\n"))))
 		expect.Error(t, fails(t, decoded), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")

@@ -5,6 +5,7 @@ package file
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,50 +14,26 @@ import (
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
-func TestJSONFieldsThatStayZero(t *testing.T) {
+func TestJSONLineThatLeavesAFieldZeroIsUndecodable(t *testing.T) {
 	type order struct{ UserID string }
 	good := strings.Repeat(`{"userId":"a","extra":1}`+"\n", 500)
-	strict := LinesOf(codec.StrictJSON[order]())
 	oneByOne := LinesOf[order](struct{ codec.Codec[order] }{codec.JSON[order]()})
-	for member, line := range map[string]string{"user_id": `{"user_id":"a"}`, "payload": `{"payload":{"UserID":"a"}}`} {
-		for _, content := range []string{line, good + strings.Repeat(line+"\n", 600)} {
-			for _, format := range []Format[order]{JSONLines[order](), oneByOne} {
-				if log := warningsOf(t, source(format, content)); strings.Count(log, "stays zero") != 1 || !strings.Contains(log, member) {
-					t.Errorf("%s: logged %s", line, log)
-				}
+	for member, line := range map[string]string{"user_id": `{"user_id":"a"}`, "payload": `{"payload":{"UserID":"a"}}`, "total": `{"total":5}`} {
+		for _, format := range []Format[order]{JSONLines[order](), oneByOne} {
+			expect.Error(t, fails(t, source(format, good+line)), "(line 501)", `json:"`+member+`"`)
+			if got := read(t, source(format, good+line+"\n"+good, SkipUndecodable())); len(got) != 1000 || slices.Contains(got, order{}) {
+				t.Errorf("%s: read %d records", line, len(got))
 			}
-			expect.Error(t, fails(t, source(strict, content)), `json:"`+member+`"`)
 		}
 	}
-	if log := warningsOf(t, source(strict, good)); strings.Contains(log, "WARN") {
+	const zeros = `{"id":1,"userid":""}` + "\n{}\nnull\n"
+	if log := warningsOf(t, source(JSONLines[order](), good+zeros)); strings.Contains(log, "WARN") {
 		t.Errorf("logged %s", log)
 	}
-}
-
-// The lines are not in the sample. Zero values whose members match do not warn, and do not hide a total.
-func TestTotalAmongManyJSONLines(t *testing.T) {
-	type sale struct {
-		Shop  string
-		Cents int64
+	type tagged struct {
+		UserID string `json:"user_id"`
 	}
-	oneByOne := LinesOf[sale](struct{ codec.Codec[sale] }{codec.JSON[sale]()})
-	const total = `{"total":1000,"count":200}` + "\n"
-	sales := strings.Repeat(`{"shop":"north","cents":5}`+"\n", 200)
-	zeros := `{"id":1,"cents":0}` + "\n" + `{"cents":0}` + "\n" + `{"Shop":""}` + "\n{}\nnull\n"
-	for content, want := range map[string]int{
-		sales + total: 1, sales + total + sales + total: 1, sales + zeros + total + zeros: 1, sales + zeros: 0,
-		sales + `{"cents":0}` + "\n" + `{"total":{"cents":1000}}` + "\n": 1,
-	} {
-		for _, log := range []string{
-			warningsOf(t, source(JSONLines[sale](), content)),
-			warningsOf(t, source(JSONLines[*sale](), content)),
-			warningsOf(t, source(oneByOne, content)),
-		} {
-			if strings.Count(log, "stays zero") != want || want > 0 && !strings.Contains(log, "total") {
-				t.Errorf("%q between the sales: logged %s", strings.ReplaceAll(content, sales, ""), log)
-			}
-		}
-	}
+	want(t, read(t, source(JSONLines[tagged](), `{"user_id":"a"}`)), tagged{"a"})
 }
 
 func TestCSVNullValues(t *testing.T) {

@@ -107,7 +107,7 @@ func (e *enumerator) firstWatermark(ctx context.Context, s Split) (first int64) 
 	p := NewPart(ctx, e.storage, s.At(Begin, 0), e.config.compression)
 	p.charset = e.config.charset
 	skipped := 0
-	p.undecodable = func(_ int64, _ []byte, err error) error {
+	p.undecodable = func(_ recordStart, _ []byte, err error) error {
 		skipped++
 		// A record whose codec is unavailable is decoded later, and may precede those that follow it.
 		if errors.Is(err, codec.ErrUnavailable) || skipped > previewUndecodable {

@@ -1,12 +1,9 @@
 package file
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"time"
-
-	"github.com/weirstream/weir/codec"
 )
 
 // unusedOptions returns a build warning for each option that needs Watch, if the source lacks it.
@@ -24,26 +21,17 @@ func (f csvFormat[T]) unusedOptions() []string {
 	return slices.Concat(f.config.unusedZone(f.columns), f.config.unusedNotations(f.columns))
 }
 
-// unusedZone returns the build warnings of TimeZone, which reaches only the fields of the type time.Time.
-func (c *csvConfig) unusedZone(columns []column) (warnings []string) {
-	if c.zone == nil || c.zone.String() == "UTC" { // codec.Timestamp assumes UTC too, so nothing is misread.
+// unusedZone returns the build warning of TimeZone. UTC is the default, so it needs no field.
+func (c *csvConfig) unusedZone(columns []column) []string {
+	if c.zone == nil || c.zone.String() == "UTC" || slices.ContainsFunc(columns, column.isTime) {
 		return nil
 	}
-	for _, col := range columns {
-		if col.valueType() == reflect.TypeFor[codec.Timestamp]() {
-			warnings = append(warnings, fmt.Sprintf("file.TimeZone has no effect on the column %q, because "+
-				"codec.Timestamp reads a time without an offset as UTC; give its field the type time.Time", col.Name))
-		}
-	}
-	if warnings == nil && !slices.ContainsFunc(columns, column.isTime) {
-		return []string{"file.TimeZone" + needsTimeField}
-	}
-	return warnings
+	return []string{"file.TimeZone" + needsTimeField}
 }
 
 const (
-	needsTimeField = " has no effect, because no field has the type time.Time; " +
-		"give a field that type, or remove the option"
+	needsTimeField = " has no effect, because no field has the type time.Time or codec.Timestamp; " +
+		"give a field such a type, or remove the option"
 	needsNumberField = " has no effect, because no field is a number without an UnmarshalText method; " +
 		"give a field a type such as float64, or remove the option"
 )
@@ -78,7 +66,12 @@ func (c column) valueType() reflect.Type {
 	return t
 }
 
-func (c column) isTime() bool { return c.valueType() == reflect.TypeFor[time.Time]() }
+// isTime reports whether cellParser.setterOf parses the column as a time.
+func (c column) isTime() bool {
+	t := c.valueType()
+	_, isTimestamp := timestampIn(reflect.New(t).Elem())
+	return isTimestamp || t == reflect.TypeFor[time.Time]()
+}
 
 // isNumber reports whether cellParser.setterOf parses the column as a number.
 func (c column) isNumber() bool {

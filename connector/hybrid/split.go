@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
 // Split is a split of one of the sources.
@@ -143,7 +144,7 @@ func decodeStored[V any](c codec.Codec[V], schema string, data []byte) (v V, err
 			return v, connector.Fatal(err)
 		}
 	}
-	return c.Decode(data)
+	return readback.Decode(c, data)
 }
 
 // warnOfLoss logs the fields that decodeStored drops from the values of a schema.

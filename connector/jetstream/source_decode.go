@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"time"
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
@@ -12,9 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 )
 
@@ -34,7 +31,6 @@ type decoder[T any] struct {
 	dataOnly bool
 	// together is nil unless the codec decodes batches.
 	together codec.BatchDecoder[T]
-	sampler  *jsonloss.Sampler
 	panics   splitreader.PanicWarning
 	message  Message
 	data     [][]byte
@@ -51,26 +47,14 @@ func newDecoder[T any](s *StreamSource[T], f *fetcher) *decoder[T] {
 		values = b.WithContext(f.reader.ctx.Context())
 	}
 	d.together, _ = values.(codec.BatchDecoder[T])
-	d.sampler = newSampler(f.reader.ctx.Context(), values.Format(), reflect.TypeFor[T]())
 	d.fn = func(m *Message, emit func(T, int64)) error {
 		v, err := values.Decode(m.Data)
 		if err == nil {
-			d.sampler.Observe(m.Data)
 			emit(v, m.Millis())
 		}
 		return err
 	}
 	return d
-}
-
-// newSampler returns nil unless the format is JSON.
-func newSampler(ctx context.Context, format codec.Format, t reflect.Type) *jsonloss.Sampler {
-	if format.ID != codec.JSON[struct{}]().Format().ID {
-		return nil
-	}
-	s := new(jsonloss.Sampler)
-	s.Start(t, func(message string) { health.Logger(ctx).Warn(message) })
-	return s
 }
 
 func (d *decoder[T]) HandleSplits(added []Split) error {
@@ -114,7 +98,6 @@ func (d *decoder[T]) decodeTogether(messages []delivery, into *splitreader.Batch
 	}
 	defer clear(d.data)
 	if done, err = splitreader.DecodeTogether(d.together, into, d.data, &d.panics); done {
-		d.sampler.Observe(d.data...)
 		for _, m := range messages {
 			into.Times, into.Ends = append(into.Times, m.time/int64(time.Millisecond)), append(into.Ends, m.sequence+1)
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/internal/contract/ability"
 )
 
@@ -46,8 +45,8 @@ func MessageSource[K, V any](
 	s.config.checkForMessages(keys != nil && values != nil)
 	s.decode = func(counter connector.Counter) decoding {
 		keys, values := bindCodec(counter.Context(), keys), bindCodec(counter.Context(), values)
-		key := newMessagePart(counter.Context(), keys, reflect.TypeFor[K](), keySchemaHeader)
-		value := newMessagePart(counter.Context(), values, reflect.TypeFor[V](), valueSchemaHeader)
+		key := newMessagePart(keys, keySchemaHeader)
+		value := newMessagePart(values, valueSchemaHeader)
 		headers := newHeaderCopier(keys, values)
 		return decoding{copies: true, one: func(r *kgo.Record, into elementBatch, end int64) (err error) {
 			m := Message[K, V]{NoKey: r.Key == nil, Tombstone: r.Value == nil}
@@ -84,12 +83,10 @@ type messagePart struct {
 	// header may hold the schema id. It is empty unless the codec uses a registry.
 	header string
 	buffer []byte
-	// sampler is nil unless the codec is for JSON.
-	sampler *jsonloss.Sampler
 }
 
-func newMessagePart(ctx context.Context, c formatted, t reflect.Type, header string) *messagePart {
-	p := &messagePart{sampler: newSampler(func() context.Context { return ctx }, c, t)}
+func newMessagePart(c formatted, header string) *messagePart {
+	p := new(messagePart)
 	if usesRegistry(c) {
 		p.header = header
 	}
@@ -104,10 +101,7 @@ func decodePart[T any](c codec.Codec[T], p *messagePart, headers []kgo.RecordHea
 	if p.header != "" {
 		data = withSchemaID(&p.buffer, headers, p.header, data)
 	}
-	if v, err = c.Decode(data); err == nil {
-		p.sampler.Observe(data)
-	}
-	return v, err
+	return c.Decode(data)
 }
 
 // MessageSink is like [KeyedSink], but writes the key and the headers of each message. It writes no key for a message

@@ -68,7 +68,7 @@ func TestRowsOfKafkaConnect(t *testing.T) {
 	type wrapper struct{ Payload struct{ Total string } }
 	rows := rowsOf(codec.JSON[orderRow]())
 	events := func(opts ...SourceOption) *TopicSource[connector.Upsert[orderKey, orderRow]] {
-		return DebeziumSource("t", codec.JSON[orderKey](), codec.StrictJSON[Debezium[orderRow]](), opts...)
+		return DebeziumSource("t", codec.JSON[orderKey](), codec.JSON[Debezium[orderRow]](), opts...)
 	}
 	numbers := strings.ReplaceAll(fmt.Sprint([]byte(defaultPlaceholder)), " ", ",")
 	for i, c := range [][2]string{

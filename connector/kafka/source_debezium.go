@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // Debezium is the part of a Debezium change event that [DebeziumSource] reads. It omits the member
@@ -72,6 +73,8 @@ func (d *debeziumDecoder[K, V]) decodeRow(r *kgo.Record) (*V, error) {
 	}
 	event, suspect, err := d.value.decode(r, record)
 	switch {
+	case fillsNoField(err):
+		return nil, envelopeError("")
 	case err != nil:
 		return nil, fmt.Errorf("read the Debezium envelope: %w", err)
 	case event.Op == "d":
@@ -82,6 +85,12 @@ func (d *debeziumDecoder[K, V]) decodeRow(r *kgo.Record) (*V, error) {
 		return event.After, d.value.unavailable.checkRow(event.After)
 	}
 	return event.After, nil
+}
+
+// fillsNoField reports whether codec.JSON has refused a document because none of its members matches a field.
+func fillsNoField(err error) bool {
+	mistake, ok := errors.AsType[*jsonfields.MistakeError](err)
+	return ok && mistake.Unmatched
 }
 
 func envelopeError(op string) error {

@@ -2,10 +2,8 @@ package kafka
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -15,10 +13,8 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 )
 
@@ -89,16 +85,6 @@ func schemaIDSize(magic byte) int {
 
 // formatted is a codec of any type.
 type formatted interface{ Format() codec.Format }
-
-// newSampler returns nil unless c is the JSON codec of the type t.
-func newSampler(ctx func() context.Context, c formatted, t reflect.Type) *jsonloss.Sampler {
-	if c == nil || c.Format().ID != codec.JSON[struct{}]().Format().ID {
-		return nil
-	}
-	s := new(jsonloss.Sampler)
-	s.Start(t, func(message string) { health.Logger(ctx()).Warn(message) })
-	return s
-}
 
 // usesRegistry reports whether a codec has a format of package registry.
 func usesRegistry(c formatted) bool {
@@ -172,8 +158,6 @@ type decoding struct {
 	tombstones bool
 	// copies is true if elements do not alias records, so that fetch buffers may be reused.
 	copies bool
-	// sampler is nil unless the values are JSON.
-	sampler *jsonloss.Sampler
 }
 
 // decodeValues decodes the values of records with a codec. A codec.Viewer decodes without copying.
@@ -184,7 +168,7 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 	if b, ok := values.(codec.ContextBinder[T]); ok {
 		values = b.WithContext(counter.Context())
 	}
-	d, nilTombstones := newValueDecoding(values, reflect.TypeFor[T](), tombstones, counter)
+	d, nilTombstones := newValueDecoding(values, tombstones)
 	readsHeader := usesRegistry(values)
 	if v, ok := values.(codec.Viewer[T]); ok && !readsHeader {
 		values, d.copies = v.View(), false
@@ -204,7 +188,6 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 			if v, err = values.Decode(value); err != nil {
 				return err
 			}
-			d.sampler.Observe(r.Value)
 		} else if !nilTombstones {
 			return tombstones.reject(r, counter)
 		}
@@ -216,11 +199,10 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 
 // newValueDecoding returns a decoding without its functions. nilTombstones is true if a tombstone
 // becomes the zero value without a call of the codec.
-func newValueDecoding(values formatted, t reflect.Type, tombstones tombstonePolicy, counter connector.Counter) (d decoding, nilTombstones bool) {
+func newValueDecoding(values formatted, tombstones tombstonePolicy) (d decoding, nilTombstones bool) {
 	// codec.Bytes decodes nil as an empty slice, which would turn a tombstone into a value.
 	nilTombstones = tombstones == decodeTombstones && values != nil && values.Format().ID == codec.Bytes().Format().ID
-	sampler := newSampler(func() context.Context { return counter.Context() }, values, t)
-	return decoding{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true, sampler: sampler}, nilTombstones
+	return decoding{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true}, nilTombstones
 }
 
 // reject skips a tombstone or returns its error.

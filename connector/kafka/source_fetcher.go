@@ -276,7 +276,6 @@ func (f *fetcher) decodeMany(r *activeSplit, values [][]byte, offset int64, into
 		f.single = len(values)
 		return 0, nil
 	}
-	f.decode.sampler.Observe(values...)
 	return len(values), nil
 }
 

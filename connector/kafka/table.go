@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/connectjson"
-	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/internal/contract/ability"
 )
 
@@ -81,8 +80,6 @@ type partDecoder[T any] struct {
 	// header may hold the schema id. It is empty unless the codec uses a registry.
 	header string
 	buffer []byte
-	// sampler is nil unless the codec is for JSON.
-	sampler *jsonloss.Sampler
 	connectPart
 	// unavailable is empty for keys.
 	unavailable placeholders
@@ -94,8 +91,8 @@ func newPartDecoder[T any](ctx context.Context, c codec.Codec[T], header string,
 	if usesRegistry(c) {
 		d.header = header
 	}
-	d.sampler = newSampler(func() context.Context { return ctx }, c, reflect.TypeFor[T]())
-	d.connectPart = newConnectPart(ctx, d.codec, reflect.TypeFor[T](), d.isJSON(), header == keySchemaHeader, fromDebezium)
+	isJSON := c.Format().ID == codec.JSON[struct{}]().Format().ID
+	d.connectPart = newConnectPart(ctx, d.codec, reflect.TypeFor[T](), isJSON, header == keySchemaHeader, fromDebezium)
 	return d
 }
 
@@ -112,7 +109,7 @@ func bindCodec[T any](ctx context.Context, c codec.Codec[T]) codec.Codec[T] {
 	return c
 }
 
-func (d *partDecoder[T]) isJSON() bool { return d.sampler != nil }
+func (d *partDecoder[T]) isJSON() bool { return d.json != nil }
 
 // isNull reports whether data is absent or the null of JSON, which would decode as the zero value.
 func (d *partDecoder[T]) isNull(data []byte) bool {
@@ -140,7 +137,6 @@ func (d *partDecoder[T]) decode(r *kgo.Record, part connectjson.Record) (v T, su
 	if v, err = d.codec.Decode(d.withID(r, data)); err != nil {
 		return v, false, d.explain(part, err)
 	}
-	d.sampler.Observe(data)
 	d.sample(part)
 	return v, suspect, nil
 }

@@ -4,7 +4,6 @@ import (
 	"encoding"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -188,13 +187,6 @@ func toSingleton(n *node, t reflect.Type, tag tag) converter {
 			dst.Set(reflect.MakeSlice(t, 1, 1))
 			return convert(dst.Index(0), v)
 		}
-	}
-	return nil
-}
-
-func fromJSON(dst reflect.Value, v []byte) error {
-	if err := json.Unmarshal(v, dst.Addr().Interface()); err != nil {
-		return unfit(v, dst.Type(), err)
 	}
 	return nil
 }

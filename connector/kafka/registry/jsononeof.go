@@ -131,10 +131,10 @@ func (b jsonBranch) decoder(o *payload.OneOf) caseDecoder {
 	if err := checkParts(b.root, b.node, t, checkNames); err != nil {
 		return refusing(fmt.Errorf("record %s: %w", c.Name, err))
 	}
-	plain := anycodec.JSON(t)
+	decode := anycodec.JSONInput(t)
 	return func(src []byte) (*payload.Case, erased.Ref, error) {
 		target := erased.New(t)
-		return c, target, plain.Decode(src, target)
+		return c, target, decode(src, target)
 	}
 }
 

@@ -20,6 +20,8 @@ type compiler struct {
 	dynamic *dynamic
 	// refused is true if the type gets no plan.
 	refused bool
+	// readOnly is Plan.readOnly.
+	readOnly bool
 }
 
 // Compile returns the plan of a type, or nil if the type needs the library.
@@ -30,7 +32,14 @@ func Compile(t reflect.Type, parsers Parsers) *Plan {
 	if c.refused || hasUnusualHooks(reflect.PointerTo(t)) {
 		return nil
 	}
-	p := &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t), dynamic: c.dynamic}
+	record := root
+	for record.kind == reflect.Pointer {
+		record = record.elem
+	}
+	if o := record.nested; o != nil {
+		o.isRecord = len(o.fields) > 0
+	}
+	p := &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t), readOnly: c.readOnly, dynamic: c.dynamic}
 	p.scratch.New = func() any { return new([]byte) }
 	return p
 }
@@ -89,16 +98,18 @@ func (c *compiler) parser(t reflect.Type) Parser {
 	return c.parsers[t]
 }
 
-// hook refuses a type that has hooks of different kinds for the two directions.
+// hook returns the hook that reads a type, and refuses a type that has only marshalers.
 func (c *compiler) hook(t reflect.Type) hook {
 	p := reflect.PointerTo(t)
-	marshals, unmarshals := p.Implements(reflect.TypeFor[stdjson.Marshaler]()), p.Implements(reflect.TypeFor[stdjson.Unmarshaler]())
-	textual := p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	writesJSON, readsJSON := p.Implements(reflect.TypeFor[stdjson.Marshaler]()), p.Implements(reflect.TypeFor[stdjson.Unmarshaler]())
+	writesText, readsText := p.Implements(reflect.TypeFor[encoding.TextMarshaler]()), p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 	// encoding/json does not look for the promoted unmarshalers of a struct without a name.
-	c.refuseIf(t.Name() == "" || marshals != unmarshals || !marshals && !textual)
-	if marshals {
+	c.refuseIf(t.Name() == "" || (!readsJSON && !readsText))
+	if readsJSON {
+		c.readOnly = c.readOnly || !writesJSON
 		return jsonMethods
 	}
+	c.readOnly = c.readOnly || writesJSON || !writesText
 	return textMethods
 }
 

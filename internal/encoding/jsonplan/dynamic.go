@@ -1,8 +1,11 @@
 package jsonplan
 
 import (
+	stdjson "encoding/json"
+	"math"
 	"reflect"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"unsafe"
 
@@ -48,7 +51,29 @@ func (d *dynamic) read(r *reader, src []byte, i int) (_ any, end int) {
 	}
 	var v float64
 	end = d.number.float(src, i, unsafe.Pointer(&v))
+	if IsLarge(v) && end > 0 && IsLargeInteger(view(src[i:end])) {
+		return stdjson.Number(r.keep(src[i:end], len(src)-i)), end
+	}
 	return v, end
+}
+
+// maxExactInteger is 2^53. A float64 holds all integers of at most this magnitude.
+const (
+	maxExactInteger = 1 << 53
+	maxExactDigits  = "9007199254740992"
+)
+
+// IsLarge reports whether a float64 may be the result of rounding an integer.
+func IsLarge(v float64) bool { return math.Abs(v) >= maxExactInteger }
+
+// IsLargeInteger reports whether an interface gets a valid JSON number as a json.Number. That also holds for the large
+// integers that a float64 happens to hold, so that the type of an id does not depend on its last digits.
+func IsLargeInteger(number string) bool {
+	digits := strings.TrimPrefix(number, "-")
+	if len(digits) < len(maxExactDigits) || strings.ContainsAny(digits, ".eE") {
+		return false
+	}
+	return len(digits) > len(maxExactDigits) || digits > maxExactDigits
 }
 
 func (d *dynamic) write(dst []byte, v any, depth int) ([]byte, bool) {
@@ -61,6 +86,8 @@ func (d *dynamic) write(dst []byte, v any, depth int) ([]byte, bool) {
 		return strconv.AppendBool(dst, v), true
 	case float64:
 		return appendFloat(dst, v, 64)
+	case stdjson.Number:
+		return appendNumber(dst, string(v))
 	case int:
 		return appendInt(dst, int64(v)), true
 	case int64:

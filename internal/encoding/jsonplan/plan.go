@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"unicode"
 
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -18,6 +19,7 @@ import (
 // These invariants keep a plan correct and its memory accesses valid:
 //
 //   - A plan gives the result of the library or declines. It has no errors of its own.
+//   - It declines every document in which jsonfields.Checker finds a mistake.
 //   - The address given to a field points to a value of exactly its type. Offsets and kinds come
 //     from that type; the input only selects among the fields.
 //   - The target of reading is zero, so a pointer, slice, map or interface that is not nil means a repeated
@@ -35,6 +37,8 @@ type Plan struct {
 	// onHeap is true if a hook receives an address within the root value. The plan then works on
 	// a copy on the heap.
 	onHeap bool
+	// readOnly is true if the type has an unmarshaler without its marshaler. The library then does all writing.
+	readOnly bool
 	// dynamic is nil unless the type contains an interface.
 	dynamic *dynamic
 	// scratch holds empty buffers for reader.scratch.
@@ -48,6 +52,10 @@ type object struct {
 	first *field
 	// lengths has bit n set if some name has n bytes.
 	lengths uint64
+	// isRecord is true if the object has fields and is the root, or the target of the root's pointers.
+	isRecord bool
+	// names holds the names of the fields and all similar names.
+	names nameFilter
 }
 
 // maxDepth is the nesting of pointers, lists and maps beyond which a plan declines.
@@ -88,8 +96,10 @@ type field struct {
 	hook     hook
 	// indirect is true for hooks, pointers, lists, maps and interfaces, and if quoted or isNumber is set.
 	indirect bool
-	next     *field // in the object
+	next     *field   // in the object
+	bit      fieldSet // 0 for a field without a bit of its own
 	name     string
+	folded   string // by jsonfields.Fold
 	member   string // "name":
 	nested   *object
 	// parse is set for time.Time and for the types of Parsers.
@@ -127,6 +137,11 @@ func (p *object) add(f *field) {
 		f.words[i/8] |= uint64(f.member[i]) << (i % 8 * 8)
 		f.masks[i/8] |= 0xFF << (i % 8 * 8)
 	}
+	if len(p.fields) < fieldsWithBit {
+		f.bit = 1 << len(p.fields)
+	}
+	f.folded = jsonfields.Fold(f.name)
+	p.names.add(f.folded)
 	p.fields = append(p.fields, f)
 	p.lengths |= 1 << len(f.name)
 }
@@ -150,18 +165,4 @@ func hasHook(t reflect.Type) bool {
 		}
 	}
 	return false
-}
-
-// find returns the field that takes a member with an ASCII name, or nil. At most one field matches, because the names
-// of a plan differ in more than case.
-func (p *object) find(name string) *field {
-	if len(name) >= 64 || p.lengths&(1<<len(name)) == 0 {
-		return nil
-	}
-	for _, f := range p.fields {
-		if len(f.name) == len(name) && (f.name[0]^name[0])&^0x20 == 0 && (f.name == name || strings.EqualFold(f.name, name)) {
-			return f
-		}
-	}
-	return nil
 }

@@ -65,16 +65,18 @@ func (p *object) read(r *reader, src []byte, i int, base unsafe.Pointer) int {
 	if has(src, i, '}') {
 		return i + 1
 	}
+	var filled, similar fieldSet
 	// Members mostly come in the order of the fields.
 	for expected := p.first; ; i++ {
 		f := expected
 		if f != nil && f.begins(src, i) {
 			i += len(f.member)
-		} else if f, i = p.member(src, skipSpace(src, i), expected); i == 0 {
+		} else if f, i = p.member(src, skipSpace(src, i), expected, &similar); i == 0 {
 			return 0
 		}
 		if f != nil {
 			expected = f.next
+			filled |= f.bit
 		}
 		switch {
 		case f == nil:
@@ -97,10 +99,14 @@ func (p *object) read(r *reader, src []byte, i int, base unsafe.Pointer) int {
 		if !has(src, i, ',') {
 			i = skipSpace(src, i)
 			if !has(src, i, ',') {
-				return after(src, i, '}')
+				break
 			}
 		}
 	}
+	if p.mayBeMistaken(filled, similar) {
+		return 0
+	}
+	return after(src, i, '}')
 }
 
 // begins reports whether the field's quoted name and a colon start at position i. It is false for a long name and
@@ -114,8 +120,8 @@ func (f *field) begins(src []byte, i int) bool {
 }
 
 // member reads a member name and its colon. It returns the field, or nil if the name is unknown,
-// and the position after the colon. expected may be nil.
-func (p *object) member(src []byte, i int, expected *field) (*field, int) {
+// and the position after the colon. expected may be nil. The fields that resemble an unknown name are added to similar.
+func (p *object) member(src []byte, i int, expected *field, similar *fieldSet) (*field, int) {
 	if expected != nil {
 		if end := literal(src, i, expected.member); end > 0 {
 			return expected, end
@@ -126,7 +132,15 @@ func (p *object) member(src []byte, i int, expected *field) (*field, int) {
 	}
 	end := skipPlain(src, i+1)
 	if has(src, end, '"') {
-		return p.find(view(src[i+1 : end])), after(src, skipSpace(src, end+1), ':')
+		name, next := view(src[i+1:end]), after(src, skipSpace(src, end+1), ':')
+		if !p.names.mayHold(name) {
+			return nil, next
+		}
+		f := p.find(name)
+		if f == nil {
+			*similar |= p.similar(name)
+		}
+		return f, next
 	}
 	for _, f := range p.fields { // A name that is not ASCII must match exactly.
 		if end := literal(src, i, f.member); end > 0 {

@@ -15,9 +15,34 @@ import (
 //   - With the tag option "string", it accepts "NaN" and "+1", and passes raw text to hooks.
 //   - It calls hooks with pointer receivers on map keys and values, which are not addressable.
 //
-// The dynamic types of interfaces cannot be checked here.
+// The dynamic types of interfaces cannot be checked here; see [HasInterface].
 func NeedsStandard(t reflect.Type) bool {
 	return standardWalk{visited: map[standardVisit]bool{}, quoted: true}.needs(t, true)
+}
+
+// HasInterface reports whether JSON may reach an interface from a value of t.
+func HasInterface(t reflect.Type) bool { return hasInterface(t, map[reflect.Type]bool{}) }
+
+func hasInterface(t reflect.Type, visited map[reflect.Type]bool) bool {
+	if visited[t] {
+		return false
+	}
+	visited[t] = true
+	switch t.Kind() {
+	case reflect.Interface:
+		return true
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return hasInterface(t.Elem(), visited)
+	case reflect.Map:
+		return hasInterface(t.Key(), visited) || hasInterface(t.Elem(), visited)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if jsonfields.Reachable(f) && hasInterface(f.Type, visited) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // hasUnusualHooks is like NeedsStandard, but ignores the tag option "string".

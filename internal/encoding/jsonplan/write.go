@@ -13,7 +13,7 @@ import (
 // Append appends the value at base. It returns false if the plan does not handle the value; the caller
 // must then discard the returned slice.
 func (p *Plan) Append(dst []byte, base unsafe.Pointer) ([]byte, bool) {
-	if p.dynamic != nil && p.dynamic.foreign.Load() {
+	if p.readOnly || (p.dynamic != nil && p.dynamic.foreign.Load()) {
 		return dst, false
 	}
 	if p.onHeap {

@@ -1,7 +1,8 @@
 // Package readback decodes bytes that the job itself has encoded: state, splits, logs and records between processes.
 //
 // The Decode of a codec validates input, so it fails if an unmarshaler refuses the text of its own zero value, as many
-// enumerations do. The job may store such a value, and must get it back. Every reader of the job's own bytes therefore
+// enumerations do. JSON also fails if the members seem to be meant for other fields, as they do after a change of the
+// type. The job may have stored such a value, and must get it back. Every reader of the job's own bytes therefore
 // calls [Decode] in place of the codec's method.
 package readback
 
@@ -10,7 +11,7 @@ import "runtime"
 // Decoder is the part of a codec that this package needs.
 type Decoder[T any] interface{ Decode(src []byte) (T, error) }
 
-// Decode is c.Decode, but it accepts refused zero values.
+// Decode is c.Decode, but it does not validate the bytes as input.
 func Decode[T any](c Decoder[T], src []byte) (T, error) {
 	if own, ok := c.(interface{ ReadBack([]byte) (T, error) }); ok {
 		return own.ReadBack(src)
@@ -22,7 +23,7 @@ func Decode[T any](c Decoder[T], src []byte) (T, error) {
 const maxDepth = 100
 
 // InProgress reports whether its caller runs within a call of Decode. It takes microseconds, so a codec asks only when
-// it is about to refuse a zero value.
+// it is about to refuse a value that it could have stored.
 //
 // A program may wrap a codec, as for compression. The wrapper has no argument to pass on, may copy the bytes, may
 // replace errors, and may create the inner codec in each call. What such programs have stored must still open, and only

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
@@ -56,7 +57,7 @@ func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
 		members := Of(t)
 		for _, m := range members {
 			if _, ok := c.exact[m.Name]; !ok {
-				c.exact[m.Name], c.folded[string(appendFolded(nil, []byte(m.Name)))] = len(c.fields), len(c.fields)
+				c.exact[m.Name], c.folded[Fold(m.Name)] = len(c.fields), len(c.fields)
 				typ := TypeOf(members, m.Name)
 				c.fields = append(c.fields, field{m.Name, m.Field.Name, typ, m.Field.Tag, compile(typ, seen)})
 			}
@@ -67,35 +68,59 @@ func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
 	return c
 }
 
+// Fold returns a name without case, underscores, hyphens and spaces. A Checker takes names with equal results for similar.
+func Fold(name string) string { return string(appendFolded(nil, []byte(name))) }
+
 // appendFolded appends a name without case, underscores, hyphens and spaces.
 func appendFolded(dst, name []byte) []byte {
 	for _, r := range string(name) {
 		if r != '_' && r != '-' && !unicode.IsSpace(r) {
-			dst = append(dst, string(unicode.ToLower(r))...)
+			dst = utf8.AppendRune(dst, unicode.ToLower(r))
 		}
 	}
 	return dst
 }
 
-// Mistake describes a field, or a whole record, that stays zero.
-type Mistake struct {
-	// Subject identifies the field or the record type. It does not depend on the document.
-	Subject string
-	// Text gives the cause and the remedy.
-	Text string
+// MistakeError reports the fields that a document leaves zero by mistake.
+type MistakeError struct {
+	// Unmatched is true if the document fills no field at all.
+	Unmatched bool
+	mistakes  []mistake
 }
 
-// Check returns the mistakes in decoding a valid document, at most one per subject:
+// mistake has the field or the record type that stays zero, and the remedy.
+type mistake struct{ subject, remedy string }
+
+func (e *MistakeError) Error() string {
+	var texts []string
+	for _, m := range e.mistakes {
+		texts = append(texts, m.subject+" stays zero; "+m.remedy)
+	}
+	return strings.Join(texts, "; ")
+}
+
+// Check returns a [MistakeError] if a valid document has one of these mistakes:
 //
 //   - At any depth, a field has no member, but the name of an unused member differs from the
 //     field's name only in case, underscores, hyphens and spaces.
 //   - The document is an object with members, of which none matches a field of the struct.
 //
 // The result for an invalid document is unspecified.
-func (c *Checker) Check(document []byte) []Mistake {
+func (c *Checker) Check(document []byte) error { return c.check(document, 0) }
+
+// CheckPart is like Check for a value within a record, which need not fill any field.
+func (c *Checker) CheckPart(value []byte) error { return c.check(value, 1) }
+
+func (c *Checker) check(document []byte, depth int) error {
+	if c == nil {
+		return nil
+	}
 	s := scanner{rest: document}
-	c.value(&s, 0)
-	return s.mistakes
+	c.value(&s, depth)
+	if s.mistakes == nil {
+		return nil
+	}
+	return &MistakeError{s.unmatched, s.mistakes}
 }
 
 // maxDepth is the nesting that encoding/json accepts.
@@ -151,24 +176,6 @@ func (c *Checker) fieldOf(name []byte) int {
 	return slices.IndexFunc(c.fields, func(f field) bool { return bytes.EqualFold(name, []byte(f.name)) })
 }
 
-// HasFields reports whether the type is a struct whose fields are filled by the members of a document.
-func (c *Checker) HasFields() bool { return c != nil && len(c.fields) > 0 }
-
-// FirstMatch returns the name of the first member of a valid document that fills a field. ok is false if there is
-// none. The name may alias the document.
-func (c *Checker) FirstMatch(document []byte) (name []byte, ok bool) {
-	s := scanner{rest: document}
-	if !c.HasFields() || s.peek() != '{' {
-		return nil, false
-	}
-	for s.advance(1); s.more(); s.skip() {
-		if name = s.name(); c.fieldOf(name) >= 0 {
-			return name, true
-		}
-	}
-	return nil, false
-}
-
 // reportUnmatched reports an object that fills no field, unless the object is empty.
 func (c *Checker) reportUnmatched(s *scanner, object []byte) {
 	const most = 10
@@ -182,6 +189,7 @@ func (c *Checker) reportUnmatched(s *scanner, object []byte) {
 		}
 		again.skip()
 	}
+	s.unmatched = len(names) > 0
 	subject := "every field of " + c.typ.String()
 	if envelope != "" {
 		s.report(subject, fmt.Sprintf("the record is inside the member %s, so decode a struct that has a field of this type with the tag json:%[1]s", envelope))

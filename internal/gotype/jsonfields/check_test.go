@@ -3,6 +3,7 @@ package jsonfields
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -45,7 +46,8 @@ var documents = map[string]string{
 func TestCheck(t *testing.T) {
 	c := NewChecker(reflect.TypeFor[*order]())
 	for document, want := range documents {
-		if got := c.Check([]byte(document)); len(got) != min(1, len(want)) || want != "" && !strings.Contains(got[0].Text, want) {
+		got := fmt.Sprint(c.Check([]byte(document)))
+		if strings.Count(got, "stays zero") != min(1, len(want)) || !strings.Contains(got, want) {
 			t.Errorf("%s: got %v, want %q", document, got, want)
 		}
 	}

@@ -10,12 +10,14 @@ import (
 // reaches the end of any input.
 type scanner struct {
 	rest     []byte
-	mistakes []Mistake
+	mistakes []mistake
+	// unmatched is MistakeError.Unmatched.
+	unmatched bool
 }
 
 func (s *scanner) report(subject, remedy string) {
-	if !slices.ContainsFunc(s.mistakes, func(m Mistake) bool { return m.Subject == subject }) {
-		s.mistakes = append(s.mistakes, Mistake{subject, subject + " stays zero; " + remedy})
+	if !slices.ContainsFunc(s.mistakes, func(m mistake) bool { return m.subject == subject }) {
+		s.mistakes = append(s.mistakes, mistake{subject, remedy})
 	}
 }
 

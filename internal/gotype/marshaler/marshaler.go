@@ -60,6 +60,9 @@ func AppendsText(t reflect.Type) bool {
 	return depth >= 0 && (depth <= marshalText.depth(t) || depth == unmarshalText.depth(t))
 }
 
+// InheritsUnmarshalText reports whether *t has that method only through an embedded field.
+func InheritsUnmarshalText(t reflect.Type) bool { return unmarshalText.promoted(t) }
+
 // in reports whether *t has the method.
 func (m method) in(t reflect.Type) bool { return reflect.PointerTo(t).Implements(m.iface) }
 

@@ -143,6 +143,8 @@ type coder interface {
 type coders interface {
 	Default(avrotype.Type) (coder any, err error)
 	JSON(reflect.Type) (coder any)
+	JSONInput(reflect.Type) Decoder
+	JSONColumn(reflect.Type) Decoder
 	State(avrotype.Type) (coder any, err error)
 	Row(avrotype.Type) (coder any, ok bool)
 	RowLayout(avrotype.Type) *exact.Layout
@@ -158,6 +160,12 @@ func library() coders { return codec.Time().(interface{ Coders() any }).Coders()
 
 // JSON is codec.JSON.
 func JSON(t reflect.Type) *Codec { return codecOf(t, library().JSON(t)) }
+
+// JSONInput is the Decode of codec.JSON, which validates input. The Decode of [JSON] is for stored values.
+func JSONInput(t reflect.Type) Decoder { return library().JSONInput(t) }
+
+// JSONColumn is like JSONInput for a column. Like any other part of a record, its value need not fill any field.
+func JSONColumn(t reflect.Type) Decoder { return library().JSONColumn(t) }
 
 // Default is codec.For.
 func (t *Type) Default() (*Codec, error) {

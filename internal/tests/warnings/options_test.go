@@ -4,9 +4,6 @@ package warnings
 
 import (
 	"context"
-	"os"
-	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -21,34 +18,8 @@ import (
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/contract/ability"
-	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 )
-
-// ververica/flink-sql-cookbook#32: a job reads local times into the struct that it also uses for JSON.
-func TestZoneOfACSVFileThatMissesAFieldIsReported(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "sales.csv")
-	expect.NoError(t, os.WriteFile(path, []byte("at\n1970-01-01 09:00:00\n"), 0o600))
-	zone := file.TimeZone(time.FixedZone("Singapore", 8*60*60))
-
-	type sale struct{ At codec.Timestamp }
-	_, warnings := finish(t, func(j *stream.Job) events {
-		sales := stream.From(j, "sales", file.Source(path, file.CSV[sale](zone)))
-		return stream.Map(sales, func(s sale) event { return event{At: s.At.Unix()} })
-	})
-	wantWarning(t, warnings, "options_test.go:", `source "sales": file.TimeZone has no effect on the column "At"`,
-		"the type time.Time")
-
-	type corrected struct{ At time.Time }
-	got, warnings := finish(t, func(j *stream.Job) events {
-		sales := stream.From(j, "sales", file.Source(path, file.CSV[corrected](zone)))
-		return stream.Map(sales, func(s corrected) event { return event{At: s.At.Unix()} })
-	})
-	wantWarning(t, warnings)
-	if want := []event{{At: 60 * 60}}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
 
 // The connectors are only created, and connect to nothing.
 func TestOptionsOfConnectorsWithoutEffectAreReported(t *testing.T) {
@@ -70,7 +41,7 @@ func TestOptionsOfConnectorsWithoutEffectAreReported(t *testing.T) {
 		connector any
 		want      string
 	}{
-		{times(zone), `file.TimeZone has no effect on the column "Other"`},
+		{times(zone), ""},
 		{times(file.TimeZone(time.UTC), file.DayFirst()), ""},
 		{times(file.DecimalComma()), "file.DecimalComma has no effect"},
 		{times(file.Thousands(',')), "file.Thousands has no effect"},

@@ -20,7 +20,8 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/base/printable"
-	"github.com/weirstream/weir/internal/encoding/messagejson"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
 // parseFunc stores the value of a column's text in the zero value at p. It does not keep the text.
@@ -95,14 +96,8 @@ func (c parsers) value(t reflect.Type, from catalog.Type) parseFunc {
 	case hasDecimalText:
 		return decimalParser(t, decimal)
 	case is(pgtype.JSONOID, pgtype.JSONBOID) && (!isText || unmarshals || column.Implements(t, jsonUnmarshalerType)):
-		messages := messagejson.OpaqueIn(t)
-		return func(text []byte, p unsafe.Pointer) error {
-			v := reflect.NewAt(t, p).Interface()
-			if err := json.Unmarshal(text, v); err != nil {
-				return err
-			}
-			return messages.Fill(text, v)
-		}
+		decode := anycodec.JSONColumn(t)
+		return func(text []byte, p unsafe.Pointer) error { return decode(text, erased.RefOf(reflect.NewAt(t, p))) }
 	case is(pgtype.ByteaOID) && isText:
 		return func(text []byte, p unsafe.Pointer) error {
 			data, err := hex.AppendDecode([]byte{}, bytes.TrimPrefix(text, []byte(`\x`)))
