@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,7 +54,11 @@ func (d *keyDecoder[K]) decodeKey(r *kgo.Record) (key K, err error) {
 	if d.isNull(data) {
 		return key, errNoKey
 	}
-	if key, _, err = d.decode(r, part); err != nil {
+	key, _, err = d.decode(r, part)
+	if fillsNoField(err) && d.isJSON() { // The check of the columns has the better advice for a key.
+		err = cmp.Or(d.checkJSON(data, key), err)
+	}
+	if err != nil {
 		return key, fmt.Errorf("key: %w", err)
 	}
 	if d.isJSON() {
