@@ -137,7 +137,7 @@ func (in *input) fill(s *split, until int64) {
 	if s.source.has("wrong clocks") && oneIn(in.random, 2) {
 		batch = slices.Insert(batch, in.random.IntN(len(batch)+1), in.wrongClock())
 	}
-	for i := 1; s.source.grows && i < maxPartitions; i++ { // Each partition must reach that time.
+	for i := 0; s.source.grows && i < maxPartitions; i++ { // Each partition must reach that time.
 		add(until)
 	}
 	in.moved = in.moved || until > s.reached
