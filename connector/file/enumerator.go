@@ -183,17 +183,26 @@ func (e *enumerator) discovered(result any, err error) error {
 	writing := excluded(found, quiet)
 	e.noteGrowing(writing)
 	e.awaitAssignment(result.(listing).done, writing)
+	e.updateLoad(writing)
+	e.started, e.ready, e.assigning = true, true, true
+	return e.serveQueue()
+}
+
+// updateLoad ends an awaited load once no file of the first listing waits for QuietFor. A file that has changed since
+// that listing was incomplete at the start, and may never stop growing, so the load does not wait for it.
+func (e *enumerator) updateLoad(writing map[string]Info) {
 	if !e.ready {
 		e.unloaded = maps.Clone(writing)
 	}
-	keepOnly(e.unloaded, writing)
+	maps.DeleteFunc(e.unloaded, func(path string, first Info) bool {
+		now, waits := writing[path]
+		return !waits || !sameVersion(first, now)
+	})
 	e.loading = e.loading && len(e.unloaded) > 0
 	if e.loading && !e.ready {
-		e.ctx.Logger().Warn("the initial load waits for files that were modified within the file.QuietFor period; move a file that never stops changing out of the source",
-			"files", len(writing), "first", slices.Min(slices.Collect(maps.Keys(writing))))
+		e.ctx.Logger().Info("the initial load waits for files that were modified within the file.QuietFor period",
+			"files", len(e.unloaded), "first", slices.Min(slices.Collect(maps.Keys(e.unloaded))))
 	}
-	e.started, e.ready, e.assigning = true, true, true
-	return e.serveQueue()
 }
 
 // relisted handles the listing of a restored bounded source, which only looks for changes. If the listing has

@@ -41,8 +41,8 @@ func (c *logCount) Write(line []byte) (int, error) {
 // startIn runs a job with a checkpoint directory. stop takes a checkpoint and ends the job.
 func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job), opts ...runner.Option) (h *runner.Handle, stop func()) {
 	t.Helper()
-	opts = append(opts, runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir))
-	h, err := runner.Start(t.Context(), "late", build, opts...)
+	common := []runner.Option{runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir)}
+	h, err := runner.Start(t.Context(), "late", build, append(common, opts...)...)
 	expect.NoError(t, err)
 	t.Cleanup(func() { <-h.Done() })
 	return h, func() {
@@ -62,14 +62,31 @@ func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
 	h, _ := startIn(t, t.TempDir(), log, func(j *stream.Job) {
 		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
 		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
-	})
-	jobtest.Await(t, "the source warns", func() bool { return log.Load() == 1 })
+	}, runner.WithLogger(slog.New(slog.NewTextHandler(log, nil))))
+	jobtest.Await(t, "the source reports the wait", func() bool { return log.Load() == 1 })
 	_, err := h.Checkpoint(t.Context())
 	expect.NoError(t, err)
 	if _, _, err := view.Get(t.Context(), 1); !errors.Is(err, state.ErrNotReady) {
 		t.Errorf("got %v, want ErrNotReady", err)
 	}
 	expect.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-2*time.Hour)))
+	jobtest.WantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+}
+
+func TestLoadDoesNotWaitForAFileThatKeepsGrowing(t *testing.T) {
+	dir := t.TempDir()
+	view := table.NewView[int, int]()
+	log := &logCount{text: "file.QuietFor"}
+	complete, growing := filepath.Join(dir, "complete"), filepath.Join(dir, "growing")
+	expect.NoError(t, os.WriteFile(complete, []byte("1\n"), 0o600))
+	expect.NoError(t, os.WriteFile(growing, []byte("2\n"), 0o600))
+	startIn(t, t.TempDir(), log, func(j *stream.Job) {
+		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
+		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
+	}, runner.WithLogger(slog.New(slog.NewTextHandler(log, nil))))
+	jobtest.Await(t, "the source reports the wait", func() bool { return log.Load() == 1 })
+	expect.NoError(t, os.WriteFile(growing, []byte("2\n3\n"), 0o600))
+	expect.NoError(t, os.Chtimes(complete, time.Time{}, time.Now().Add(-2*time.Hour)))
 	jobtest.WantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 }
 
