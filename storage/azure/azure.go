@@ -64,7 +64,7 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "azblob://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: accountEndpoint(client.URL(), u.Host), Classify: classify, Closers: []io.Closer{conns},
-		Directories: directories, Escaped: blobs.AzureEscaped, Multipart: multipartIn(client), ClientParts: clientParts,
+		Directories: directories, Escaped: blobs.AzureEscaped, Multipart: multipartIn(client), ClientParts: clientParts, Tag: etag,
 		Reach: "the account (?storage_account=, AZURE_STORAGE_ACCOUNT) or the domain (?domain=, AZURE_STORAGE_DOMAIN)",
 	}), nil
 }

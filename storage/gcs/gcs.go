@@ -15,9 +15,11 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 
 	gcloud "cloud.google.com/go/storage"
+	"gocloud.dev/blob"
 	"gocloud.dev/blob/gcsblob"
 	"golang.org/x/oauth2"
 	"google.golang.org/api/googleapi"
@@ -67,8 +69,28 @@ func (s scheme) open(ctx context.Context, u *url.URL, retry ...gcloud.RetryOptio
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "gs://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: emulator, Classify: classify, Closers: []io.Closer{client, conns},
 		Reach: "the network route to storage.googleapis.com, or STORAGE_EMULATOR_HOST", RewritesLimited: true,
+		BeforeRead: readStoredBytes, Tag: generation,
 		ClientParts: 1, // The client sends one part at a time, from one buffer.
 	}), nil
+}
+
+// readStoredBytes keeps the service from decompressing an object with the content encoding gzip. It would then ignore the
+// range, and the content would not have the listed size.
+func readStoredBytes(as func(any) bool) error {
+	var object **gcloud.ObjectHandle
+	if as(&object) {
+		*object = (*object).ReadCompressed(true)
+	}
+	return nil
+}
+
+// generation implements bucket.Config.Tag.
+func generation(r *blob.Reader) string {
+	var response *gcloud.Reader
+	if !r.As(&response) {
+		return ""
+	}
+	return strconv.FormatInt(response.Attrs.Generation, 10)
 }
 
 // client returns a client whose requests time out if the server stops responding.

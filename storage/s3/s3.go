@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
 	cloudaws "gocloud.dev/aws"
+	"gocloud.dev/blob"
 	"gocloud.dev/blob/s3blob"
 
 	"github.com/weirstream/weir/internal/base/redact"
@@ -69,9 +70,18 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "s3://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: endpointHost(o.BaseEndpoint),
-		Multipart: multipartIn(client, u.Host, options), ClientParts: clientParts,
+		Multipart: multipartIn(client, u.Host, options), ClientParts: clientParts, Tag: etag,
 		Altered: noChecksums, Classify: classify, Stale: stale(client, u.Host), Closers: []io.Closer{conns}, Reach: "the endpoint (?endpoint=, AWS_ENDPOINT_URL) or the region (?region=, AWS_REGION), or trust its certificate (AWS_CA_BUNDLE)",
 	}), nil
+}
+
+// etag implements bucket.Config.Tag.
+func etag(r *blob.Reader) string {
+	var response s3.GetObjectOutput
+	if !r.As(&response) {
+		return ""
+	}
+	return aws.ToString(response.ETag)
 }
 
 // endpointHost returns the host of a custom endpoint. It returns "" for Amazon S3, where bucket

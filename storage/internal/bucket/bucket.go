@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -87,6 +88,10 @@ type Config struct {
 	Altered string
 	// Escaped holds the characters that the client escapes, unless the context asks for verbatim names.
 	Escaped string
+	// BeforeRead is that field of blob.ReaderOptions. It may be nil.
+	BeforeRead func(as func(any) bool) error
+	// Tag returns the ETag or the generation of a response. It may be nil.
+	Tag func(*blob.Reader) string
 	// RewritesLimited is true if the service enforces storage.RewritePause.
 	RewritesLimited bool
 	// Directories is nil if the service never has directories.
@@ -106,6 +111,7 @@ type Blobs struct {
 
 var (
 	_ storage.Dated   = (*Blobs)(nil)
+	_ storage.Tagged  = (*Blobs)(nil)
 	_ storage.Locator = (*Blobs)(nil)
 	_ io.Closer       = (*Blobs)(nil)
 )
@@ -172,10 +178,19 @@ func (b *Blobs) Close() error {
 
 // key checks a name and returns its key.
 func (b *Blobs) key(ctx context.Context, name string) (string, error) {
-	if err := storage.CheckName(name); err != nil {
+	if err := storage.CheckName(name); err != nil && !storage.AnyKeys(ctx) {
 		return "", err
 	}
 	return b.below(name), ctx.Err()
+}
+
+// isListed reports whether a listing has an object with this name.
+func isListed(ctx context.Context, name string, size int64) bool {
+	if !storage.AnyKeys(ctx) {
+		return storage.CheckName(name) == nil
+	}
+	isDirectoryMarker := name == "" || strings.HasSuffix(name, "/") && size == 0
+	return !isDirectoryMarker
 }
 
 func (b *Blobs) below(name string) string {
@@ -293,44 +308,53 @@ func (b *Blobs) Get(ctx context.Context, name string) ([]byte, error) {
 	}
 	ctx, watch := storage.StartWatch(ctx, storage.Reading, b.address())
 	defer watch.Stop()
-	data, err := b.read(ctx, key, 0, -1)
+	data, _, err := b.read(ctx, key, 0, -1)
 	if err != nil {
 		return nil, b.failed(ctx, reading, name, err)
 	}
 	return data, nil
 }
 
-// read reads n bytes at off, or to the end if n is negative. It retries an interrupted read,
-// because clients retry a request only until its response begins.
-func (b *Blobs) read(ctx context.Context, key string, off, n int64) ([]byte, error) {
+// read reads n bytes at off, or to the end if n is negative, and returns the tag of their version. It retries an
+// interrupted read, because clients retry a request only until its response begins.
+func (b *Blobs) read(ctx context.Context, key string, off, n int64) (data []byte, tag string, err error) {
 	for attempt := 1; ; attempt++ {
-		r, err := b.Bucket.NewRangeReader(ctx, key, off, n, nil)
+		r, err := b.Bucket.NewRangeReader(ctx, key, off, n, &blob.ReaderOptions{BeforeRead: b.BeforeRead})
 		if err != nil && b.hasVerbatimForm(ctx, key) && b.kindOf(err) == NotFound {
 			return b.read(storage.WithVerbatimNames(ctx), key, off, n)
 		}
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		if b.Directories != nil && b.Directories.Opened(r) {
-			return nil, errors.Join(errDirectory, r.Close())
+			return nil, "", errors.Join(errDirectory, r.Close())
 		}
 		// Check before allocating: n may come from a corrupt file.
 		size := r.Size()
 		if off > size || n > size-off {
-			return nil, errors.Join(pastEnd(off, n, size), r.Close())
+			return nil, "", errors.Join(pastEnd(off, n, size), r.Close())
 		}
 		length := n
 		if n < 0 {
 			length = size - off
 		}
-		data := make([]byte, length)
+		data, tag = make([]byte, length), b.tagOf(r)
 		_, err = io.ReadFull(r, data)
 		b.worked.Store(true)
 		if err = errors.Join(err, r.Close()); err == nil || attempt == maxReadTries || ctx.Err() != nil {
-			return data, err
+			return data, tag, err
 		}
 		storage.WatchOf(ctx).Failed(err)
 	}
+}
+
+// tagOf includes the size and the time, because a compatible server may send no ETag.
+func (b *Blobs) tagOf(r *blob.Reader) string {
+	tag := fmt.Sprintf("%d %d ", r.Size(), r.ModTime().Unix())
+	if b.Tag != nil {
+		tag += b.Tag(r)
+	}
+	return tag
 }
 
 func pastEnd(off, n, size int64) error {
@@ -339,16 +363,21 @@ func pastEnd(off, n, size int64) error {
 
 // GetRange implements storage.Blobs.
 func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
+	data, _, err := b.GetTaggedRange(ctx, name, off, n)
+	return data, err
+}
+
+// GetTaggedRange implements storage.Tagged.
+func (b *Blobs) GetTaggedRange(ctx context.Context, name string, off, n int64) (data []byte, tag string, err error) {
 	key, err := b.key(ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	ctx, watch := storage.StartWatch(ctx, storage.Reading, b.address())
 	defer watch.Stop()
-	var data []byte
 	if off >= 0 && n > 0 {
-		if data, err = b.read(ctx, key, off, n); err == nil {
-			return data, nil
+		if data, tag, err = b.read(ctx, key, off, n); err == nil {
+			return data, tag, nil
 		}
 	}
 	// Services report a range past the end in different ways, and an empty range cannot be
@@ -361,9 +390,9 @@ func (b *Blobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte
 		err = pastEnd(off, n, a.Size)
 	}
 	if err != nil {
-		return nil, b.failed(ctx, reading, name, err)
+		return nil, "", b.failed(ctx, reading, name, err)
 	}
-	return []byte{}, nil
+	return []byte{}, "", nil
 }
 
 // List implements storage.Blobs.
@@ -376,7 +405,8 @@ func (b *Blobs) List(ctx context.Context, prefix string, fn func(name string, si
 func (b *Blobs) ListDated(ctx context.Context, prefix string, fn func(name string, size int64, written time.Time) error) error {
 	dir := strings.TrimSuffix(prefix, "/")
 	if dir != "" {
-		if err := storage.CheckName(dir); err != nil {
+		isForeign := storage.AnyKeys(ctx) && fs.ValidPath(dir)
+		if err := storage.CheckName(dir); err != nil && !isForeign {
 			return err
 		}
 		dir += "/"
@@ -443,7 +473,7 @@ func (b *Blobs) entries(ctx context.Context, dir string) ([]entry, error) {
 			return nil, err
 		}
 		name := strings.TrimPrefix(o.Key, b.below(""))
-		if o.IsDir || storage.CheckName(name) != nil {
+		if o.IsDir || !isListed(ctx, name, o.Size) {
 			continue // This is not a blob of the storage, but for example a directory marker.
 		}
 		all = append(all, entry{name, o.Size, toSecond(o.ModTime), b.Directories != nil && b.Directories.Listed(o)})
