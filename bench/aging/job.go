@@ -53,7 +53,7 @@ func (m *machine) lines(j *stream.Job) stream.Stream[string] {
 	}).Idle(time.Second)
 	if m.input == "files" {
 		in := file.In(file.Remote(m.bucket, "remote://bucket/"))
-		return stream.From(j, "in", file.Source("in", file.Lines(), in, file.Watch(m.scan)), byIndex)
+		return stream.From(j, "in", file.Source("in", file.Lines(), in, file.Watch(m.scan), file.Remember(m.scan)), byIndex)
 	}
 	topics := kafka.Source("", codec.String(),
 		kafka.Pattern("^in-.*"), kafka.DiscoverEvery(m.scan), kafka.Group("aging"), kafka.Brokers(m.brokerAddress))

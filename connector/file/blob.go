@@ -97,6 +97,9 @@ func (b *blob) ReadAt(p []byte, off int64) (int, error) {
 	if n <= 0 && len(p) > 0 {
 		return 0, io.EOF
 	}
+	if len(p) == 0 {
+		return 0, nil
+	}
 	data, err := b.get(b.ctx, off, n)
 	if err == nil && len(data) < len(p) {
 		err = io.EOF

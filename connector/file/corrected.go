@@ -16,6 +16,11 @@ type oldVersion struct {
 	rest []Split
 }
 
+func newOldVersion(now Info, rest []Split) *oldVersion {
+	slices.SortFunc(rest, func(a, b Split) int { return cmp.Compare(a.From, b.From) })
+	return &oldVersion{now, rest}
+}
+
 // correct replaces the unassigned splits of the files that have changed. found is sorted by path.
 func (e *enumerator) correct(found []Info) error {
 	changed := changedFiles(e.unassigned, found)
@@ -43,8 +48,8 @@ func (e *enumerator) correct(found []Info) error {
 	return nil
 }
 
-// awaitsCorrection reports whether the attempt must begin with a later listing, because QuietFor excludes the new version
-// of an unfinished file. A reader would fail on that file.
+// awaitsCorrection reports whether the attempt must begin with a later listing, because the new version of an
+// unfinished file is still being written. A reader would fail on that file.
 func (e *enumerator) awaitsCorrection(found, quiet []Info) bool {
 	if e.assigning || len(quiet) == len(found) {
 		return false
@@ -56,7 +61,7 @@ func (e *enumerator) awaitsCorrection(found, quiet []Info) bool {
 	if len(writing) == 0 {
 		return false
 	}
-	health.WarnOnce(e.ctx.Context(), "file source: an unfinished file has changed within the file.QuietFor period, so the source waits until that period has passed: "+
+	health.WarnOnce(e.ctx.Context(), "file source: an unfinished file is being written again, so the source waits until it has stopped changing: "+
 		slices.Min(slices.Collect(maps.Keys(writing))))
 	return true
 }
@@ -74,8 +79,8 @@ func changedFiles(splits []Split, found []Info) map[string]*oldVersion {
 		}
 		changed[s.Path].rest = append(changed[s.Path].rest, s)
 	}
-	for _, old := range changed {
-		slices.SortFunc(old.rest, func(a, b Split) int { return cmp.Compare(a.From, b.From) })
+	for path, old := range changed {
+		changed[path] = newOldVersion(old.now, old.rest)
 	}
 	return changed
 }
@@ -87,16 +92,15 @@ func (e *enumerator) replace(old *oldVersion) ([]Split, error) {
 	front := old.front()
 	queued := e.seen.queued(f)
 	switch {
-	case front.From == 0 && front.Next == Begin:
+	case old.isUnread():
 		log.Warn("file source: a file changed before any of its records was read; only its new content is read")
 	case !e.assigning && !queued && e.config.resumes(f.Path) && old.resumable():
 		log.Warn("file source: a changed file continues at its stored positions, as file.ResumeChanged asks; its content before them is not read again",
 			"read_up_to", readUpTo(front))
-		e.seen.queue(f)
+		e.noteQueued(f)
 		return old.resume(), nil
 	case e.config.reread, queued:
-		log.Warn("file source: a file changed while it was read, and is read from its beginning; its records may repeat, and the rest of its old content is not read",
-			"read_up_to", readUpTo(front))
+		e.warnOfReread(old)
 	case e.assigning: // Readers may have other ranges. They fail, and the next attempt decides.
 		return old.rest, nil
 	default:
@@ -105,8 +109,28 @@ func (e *enumerator) replace(old *oldVersion) ([]Split, error) {
 	if queued {
 		return nil, nil
 	}
-	e.seen.queue(f)
+	e.noteQueued(f)
 	return e.cut(f), nil
+}
+
+// noteQueued records that this version of a file is queued for reading. A bounded source remembers no files.
+func (e *enumerator) noteQueued(f Info) {
+	if e.config.every > 0 {
+		e.seen.put(recordOf(f))
+	}
+}
+
+func (e *enumerator) warnOfReread(old *oldVersion) {
+	e.ctx.Logger().With(attrsOf(old.now)...).Warn("file source: a file changed while it was read, and is read from its beginning; "+
+		"its records may repeat, and the rest of its old content is not read", "read_up_to", readUpTo(old.front()))
+}
+
+func attrsOf(f Info) []any { return []any{"file", f.Path, "size", f.Size, "modified", f.ModTime} }
+
+// isUnread reports whether the rest is the whole file.
+func (v *oldVersion) isUnread() bool {
+	front := v.front()
+	return front.From == 0 && front.Next == Begin
 }
 
 // front returns a split from whose position on nothing of the file has been read. If the last range is finished, it

@@ -86,7 +86,6 @@ func TestInvalidUsage(t *testing.T) {
 		{Source[string]("a", nil), "format"},
 		{Source("a", Lines(), Watch(0)), "file.Watch"},
 		{Source("a", Lines(), Remember(-1)), "file.Remember"},
-		{Source("a", Lines(), Watch(1), Remember(time.Second), QuietFor(time.Second)), "file.QuietFor"},
 		{Source("a", Lines(), Ignore("[")), "file.Ignore"},
 		{Source("a", Lines(), In(nil)), "file.In"},
 		{Source("a", Lines(), Compressed(7)), "file.Compressed"},
@@ -176,6 +175,8 @@ func (w *watch) put(name, content string, at time.Time) {
 	w.tree.change(func(f tree) { put(f, "in/"+name, content, at) })
 }
 
+func (w *watch) remove(name string) { w.tree.change(func(f tree) { delete(f, "in/"+name) }) }
+
 func TestF07ModificationTimes(t *testing.T) {
 	watching(t, func(t *testing.T, w *watch) {
 		now := time.Now()
@@ -209,23 +210,21 @@ func TestEnumeratorStateIsBounded(t *testing.T) {
 		w.start(nil)
 		w.reads("first")
 		for i := range 40 {
-			w.put(fmt.Sprintf("%03d", i), fmt.Sprintln(i), time.Now())
+			name := fmt.Sprintf("%03d", i)
+			w.put(name, fmt.Sprintln(i), time.Now())
 			w.reads(fmt.Sprint(i))
+			w.remove(name)
 			if i == 10 {
 				size = len(w.run.snapshot(1).Enumerator)
 			}
 		}
 		snap := w.run.snapshot(2)
-		if n := len(snap.Enumerator); n > size+10 {
+		if n := len(snap.Enumerator); n > size+recordBytes {
 			t.Errorf("the enumerator's state grew from %d bytes after 10 files to %d after 40", size, n)
 		}
-		w.put("late", "late\n", time.Now().Add(-time.Minute))
-		w.quiet(5 * time.Second)
-		if !strings.Contains(w.log.String(), "too old") || !strings.Contains(w.log.String(), "in/late") {
-			t.Errorf("no warning names the late file:\n%s", w.log.String())
-		}
 		w.start(snap)
-		w.quiet(5 * time.Second) // all 40 are still there, and most are forgotten
+		w.put("000", "again\n", time.Now())
+		w.reads("again") // The first file is older than the time to remember, but it is listed.
 	})
 }
 
@@ -258,19 +257,6 @@ func TestQuietFor(t *testing.T) {
 	still := files("a", "a\n")
 	put(still, "b", "b", time.Now().Add(time.Hour))
 	want(t, read(t, Source(".", Lines(), In(FS(still)), QuietFor(time.Minute))), "a")
-}
-
-func TestGrownAfterItWasRead(t *testing.T) {
-	watching(t, func(t *testing.T, w *watch) {
-		w.put("a", "a\n", time.Now())
-		w.start(nil)
-		w.reads("a")
-		w.put("a", "a\nb\n", time.Now())
-		w.quiet(5 * time.Second)
-		if n := strings.Count(w.log.String(), "size of a file changed"); n != 1 || !strings.Contains(w.log.String(), "file.QuietFor") {
-			t.Errorf("warned %d times:\n%s", n, w.log.String())
-		}
-	})
 }
 
 // A directory that disappears temporarily is scanned again.
@@ -463,16 +449,19 @@ func TestCodecs(t *testing.T) {
 func FuzzCodecs(f *testing.F) {
 	b, _ := enumerationCodec{}.Append(nil, Enumeration{Started: true, Seen: []Info{{"a", 1, epoch}}, Unassigned: []Split{{Info: Info{"b", 2, epoch}, To: 2}}})
 	f.Add(b)
-	b, _ = enumerationCodec{}.Append(nil, Enumeration{Seen: []Info{{filterNote + "x", 1, epoch}, {skippedNote + "a", 1, epoch}}})
+	b, _ = enumerationCodec{}.Append(nil, Enumeration{Horizon: epoch, notes: []Info{{filterNote + "x", 1, epoch}, {skippedNote + "a", 1, epoch}}})
 	f.Add(b)
-	b, _ = enumerationCodec{}.Append(nil, Enumeration{Seen: []Info{storedTimes{1: 2}.note("s")}})
+	b, _ = enumerationCodec{}.Append(nil, Enumeration{Digests: fileRecords{recordOf(Info{"a", 1, epoch})}.encode()})
+	f.Add(b)
+	b, _ = enumerationCodec{}.Append(nil, Enumeration{notes: []Info{storedTimes{1: 2}.note("s")}})
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := (enumerationCodec{}).Decode(b); err == nil {
 			restoreTimes(&e, "s")
-			m := newSeenFiles(defaultRemember)
-			m.restore(&e)
-			m.take([]Info{{Path: "a"}, {Path: "b"}}, epoch)
+			var m seenFiles
+			expect.NoError(t, m.restore(&e))
+			m.compare([]Info{{Path: "a"}, {Path: "b"}}, &sourceConfig{}, epoch)
+			m.forgotten.mayHold(Info{"b", 1, epoch})
 			again, _ := enumerationCodec{}.Append(nil, e)
 			if _, err := (enumerationCodec{}).Decode(again); err != nil {
 				t.Error(err)

@@ -36,11 +36,17 @@ type enumerator struct {
 	owned map[int]map[string]bool
 	// assigning is true once the attempt may have assigned a split. Until then, unassigned holds all unfinished splits.
 	assigning bool
+	// reading holds, by subtask, the splits that were assigned since the subtask's last request.
+	reading map[int][]Split
+
+	// growing holds the files that the last scan has found growing. Only examine uses it.
+	growing  map[string]Info
+	digester digester
 
 	discovery *connector.Discovery
 	retry     *connector.Retry
 	// done reports a listing to the engine once all its files are assigned; it is nil if no listing
-	// is pending. writing holds the listing's files that QuietFor still excludes. backlog is the
+	// is pending. writing holds the listing's files that are still being written. backlog is the
 	// number of assignments that its other files still need.
 	done    func()
 	writing map[string]Info
@@ -56,22 +62,26 @@ type enumerator struct {
 type listing struct {
 	files []Info
 	done  func()
+	// scan is nil unless the source has Watch.
+	scan *scan
 }
 
-func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, splittable bool, restored *Enumeration) *enumerator {
-	e := &enumerator{ctx: ctx, config: c, seen: newSeenFiles(c.remember), owned: map[int]map[string]bool{}}
-	e.seen.reread = c.reread
-	e.storage, e.release = c.connect()
+func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, splittable bool, restored *Enumeration) (*enumerator, error) {
+	e := &enumerator{ctx: ctx, config: c, owned: map[int]map[string]bool{}, reading: map[int][]Split{}}
+	e.digester.failed = map[int64]bool{}
 	if splittable {
 		e.split = c.splitSize
 	}
 	if restored != nil {
+		if err := e.seen.restore(restored); err != nil {
+			return nil, err
+		}
 		e.started = restored.Started
 		e.unassigned = slices.Clone(restored.Unassigned)
-		e.seen.restore(restored)
 		e.seen.noteUnread(e.unassigned)
 	}
-	return e
+	e.storage, e.release = c.connect()
+	return e, nil
 }
 
 func (e *enumerator) Start() error {
@@ -106,7 +116,11 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return listing{found, done}, nil
+	l := listing{files: found, done: done}
+	if e.config.every > 0 {
+		l.scan, err = e.examine(ctx, found)
+	}
+	return l, err
 }
 
 // list returns the files that match the targets, sorted by path and without duplicates.
@@ -156,52 +170,37 @@ func (e *enumerator) discovered(result any, err error) error {
 	if e.catchingUp && e.ready && !e.loading {
 		return nil // Otherwise a writer that is faster than the job would keep the run from ending.
 	}
-	found := result.(listing).files
-	quiet := e.quiet(found, time.Now())
-	if e.awaitsCorrection(found, quiet) {
-		return nil
+	l := result.(listing)
+	if l.scan != nil {
+		return e.scanned(l)
 	}
+	quiet := e.quiet(l.files, time.Now())
 	if err := e.correct(quiet); err != nil {
 		return err
 	}
-	fresh, odd := quiet, []fileWarning(nil)
-	if e.config.every > 0 {
-		fresh, odd = e.seen.take(quiet, time.Now())
-		e.seen.first = firstListing{}
-	} else {
-		e.seen.first = newFirstListing(e.config, quiet)
-	}
-	for _, o := range odd {
-		e.ctx.Logger().Warn("file source: "+o.what, o.attrs...)
-	}
-	if len(fresh) == 0 && !e.started {
-		e.ctx.Logger().Warn("file source found no files", "where", e.config.withStorage(e.config.where()))
-	}
+	e.seen.first = newFirstListing(e.config, quiet)
+	e.warnIfNothing(quiet)
+	e.enqueue(quiet)
+	return e.open()
+}
+
+// enqueue queues the splits of new files.
+func (e *enumerator) enqueue(fresh []Info) {
 	for _, f := range fresh {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
 	}
-	writing := excluded(found, quiet)
-	e.noteGrowing(writing)
-	e.awaitAssignment(result.(listing).done, writing)
-	e.updateLoad(writing)
+}
+
+// open begins or continues the assignment after a listing.
+func (e *enumerator) open() error {
 	e.started, e.ready, e.assigning = true, true, true
 	return e.serveQueue()
 }
 
-// updateLoad ends an awaited load once no file of the first listing waits for QuietFor. A file that has changed since
-// that listing was incomplete at the start, and may never stop growing, so the load does not wait for it.
-func (e *enumerator) updateLoad(writing map[string]Info) {
-	if !e.ready {
-		e.unloaded = maps.Clone(writing)
-	}
-	maps.DeleteFunc(e.unloaded, func(path string, first Info) bool {
-		now, waits := writing[path]
-		return !waits || !sameVersion(first, now)
-	})
-	e.loading = e.loading && len(e.unloaded) > 0
-	if e.loading && !e.ready {
-		e.ctx.Logger().Info("the initial load waits for files that were modified within the file.QuietFor period",
-			"files", len(e.unloaded), "first", slices.Min(slices.Collect(maps.Keys(e.unloaded))))
+// warnIfNothing warns if the job's first listing has no file.
+func (e *enumerator) warnIfNothing(found []Info) {
+	if len(found) == 0 && !e.started {
+		e.ctx.Logger().Warn("file source found no files", "where", e.config.withStorage(e.config.where()))
 	}
 }
 
@@ -237,20 +236,6 @@ func (e *enumerator) awaitAssignment(done func(), writing map[string]Info) {
 	}
 }
 
-// excluded returns, by path, the files that quiet lacks.
-func excluded(found, quiet []Info) map[string]Info {
-	if len(quiet) == len(found) {
-		return nil
-	}
-	writing := map[string]Info{}
-	for _, f := range found {
-		if _, isQuiet := slices.BinarySearchFunc(quiet, f, byPath); !isQuiet {
-			writing[f.Path] = f
-		}
-	}
-	return writing
-}
-
 // keepOnly removes the paths that kept lacks from files.
 func keepOnly(files, kept map[string]Info) {
 	maps.DeleteFunc(files, func(path string, _ Info) bool {
@@ -259,21 +244,25 @@ func keepOnly(files, kept map[string]Info) {
 	})
 }
 
-// quiet filters out the files that were modified too recently for QuietFor.
+// quiet filters out the files of a bounded source that were modified too recently for QuietFor.
 func (e *enumerator) quiet(found []Info, now time.Time) []Info {
 	if e.config.quiet <= 0 {
 		return found
 	}
-	latest := now.Add(-e.config.quiet)
 	var quiet []Info
 	for _, f := range found {
-		if !f.ModTime.After(latest) {
+		if e.config.isQuiet(f, now) {
 			quiet = append(quiet, f)
-		} else if e.config.every <= 0 && !e.started {
+		} else if !e.started {
 			e.ctx.Logger().Warn("file source skips a file that was modified within the file.QuietFor period", "file", f.Path, "modified", f.ModTime)
 		}
 	}
 	return quiet
+}
+
+// isQuiet reports whether a file is old enough for QuietFor.
+func (c *sourceConfig) isQuiet(f Info, now time.Time) bool {
+	return c.quiet <= 0 || !f.ModTime.After(now.Add(-c.quiet))
 }
 
 // cut divides a file into splits.
@@ -316,6 +305,7 @@ func (e *enumerator) dropRequest(subtask int) {
 func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
 	e.dropRequest(subtask) // An earlier request may have crossed the return of the reader's splits.
 	e.waiting = append(e.waiting, subtask)
+	delete(e.reading, subtask)
 	if !e.ready {
 		return nil
 	}
@@ -378,6 +368,5 @@ func (e *enumerator) Snapshot(int64) (Enumeration, error) {
 	return s, nil
 }
 
-func (e *enumerator) HandleSourceEvent(int, any) error { return nil }
-func (e *enumerator) CheckpointComplete(int64) error   { return nil }
-func (e *enumerator) Close() error                     { return e.release() }
+func (e *enumerator) CheckpointComplete(int64) error { return nil }
+func (e *enumerator) Close() error                   { return e.release() }

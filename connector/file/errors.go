@@ -3,6 +3,7 @@ package file
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
@@ -10,6 +11,13 @@ import (
 
 // invalid returns a fatal error for an invalid configuration.
 func invalid(message string) error { return connector.Fatal(errors.New(message)) }
+
+// recoverAs turns a panic of a storage or a format into an error. The caller must defer it.
+func recoverAs(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("panic while reading the file: %v\n%s", p, debug.Stack())
+	}
+}
 
 // reworded wraps an error and replaces its message.
 type reworded struct {
@@ -61,7 +69,7 @@ func (e *UndecodableError) Unwrap() error { return e.Err }
 // ChangedError reports that a file changed after it was discovered. The error is fatal, because
 // positions in the old content may be meaningless in the new content. If the job is started again, it
 // reads the new content if its checkpoint holds no record of the file. Otherwise it needs
-// [ResumeChanged] or [RereadChanged].
+// [ResumeChanged] or [RereadChanged]. A source with [Watch] also returns it if the content of a finished file has changed.
 type ChangedError struct {
 	// Found describes the file at its discovery, and Now its current state.
 	Found, Now Info
@@ -79,9 +87,18 @@ func (e *ChangedError) Error() string {
 const completeFiles = "files must be complete when they are discovered: write them under another name and rename them, or wait for them with file.QuietFor"
 
 func (e *ChangedError) describe() string {
+	return fmt.Sprintf("file source: %s changed before it was completely read: %s", printable.Line(e.Found.Path), e.versions())
+}
+
+func (e *ChangedError) versions() string {
 	const layout = "2006-01-02T15:04:05.999999999Z07:00"
-	return fmt.Sprintf("file source: %s changed before it was completely read: it had %d bytes (modified %s) when it was discovered, and now has %d bytes (modified %s)",
-		printable.Line(e.Found.Path), e.Found.Size, e.Found.ModTime.Format(layout), e.Now.Size, e.Now.ModTime.Format(layout))
+	return fmt.Sprintf("it had %d bytes (modified %s) when it was discovered, and now has %d bytes (modified %s)",
+		e.Found.Size, e.Found.ModTime.Format(layout), e.Now.Size, e.Now.ModTime.Format(layout))
+}
+
+// removed explains the error for a missing file.
+func removed(err error) error {
+	return fmt.Errorf("the file was removed before it was completely read, or renamed; restore it, or skip such files with file.SkipVanished: %w", err)
 }
 
 // restartError is a ChangedError that is not fatal, because the enumerator of the next attempt may be able to continue.

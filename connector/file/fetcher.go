@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -28,6 +27,8 @@ type fetcher[T any] struct {
 	format  Format[T]
 	counter connector.Counter
 	log     *slog.Logger
+	// send is ReaderContext.SendEvent.
+	send func(event any)
 	// storage is released by Close.
 	storage Storage
 	release func() error
@@ -48,13 +49,14 @@ type activeSplit[T any] struct {
 	Split
 	id      string
 	records RecordReader[T]
+	storage *pinned
 	// begun is true once records of the split may have been emitted, in this attempt or an earlier one.
 	begun bool
 }
 
 func (f *fetcher[T]) HandleSplits(added []Split) error {
 	for _, s := range added {
-		f.splits = append(f.splits, &activeSplit[T]{Split: s, id: s.SplitID(), begun: s.Next != Begin})
+		f.splits = append(f.splits, &activeSplit[T]{Split: s, id: s.SplitID(), storage: pin(f.storage, s.Info), begun: s.Next != Begin})
 	}
 	return nil
 }
@@ -95,6 +97,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 	case errors.Is(err, fs.ErrNotExist) && f.config.skipVanished:
 		f.log.Warn("file source skips the rest of a file that no longer exists", "file", r.Path, "position", r.Next)
 		f.counter.Count("filesVanished", 1)
+		f.send(vanished{r.Info})
 		*into = splitreader.Batch[T]{Vals: into.Vals[:0], Times: into.Times[:0], Ends: into.Ends[:0]}
 		return f.finish(r, into)
 	}
@@ -103,11 +106,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 
 // read reads the next records of a split into the batch.
 func (f *fetcher[T]) read(r *activeSplit[T], into *splitreader.Batch[T]) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic while reading the file: %v\n%s", p, debug.Stack())
-		}
-	}()
+	defer recoverAs(&err)
 	if r.records == nil {
 		if err := f.unchanged(r); err != nil {
 			return err
@@ -141,8 +140,18 @@ func (f *fetcher[T]) unchanged(r *activeSplit[T]) error {
 	if sameVersion(now, r.Info) {
 		return nil
 	}
-	changed := &ChangedError{r.Info, now}
-	if f.config.reread || !r.begun {
+	return f.restartIfUseful(r, &ChangedError{r.Info, now})
+}
+
+// restartIfUseful turns a change into a restartError if the next attempt may be able to continue.
+func (f *fetcher[T]) restartIfUseful(r *activeSplit[T], changed *ChangedError) error {
+	if !r.begun {
+		return restartError{changed}
+	}
+	// A bucket's tag can show a change that the next attempt does not see, so it would continue in the new content.
+	isListed := !sameVersion(changed.Found, changed.Now)
+	// A watching source can find out that the file was only touched, or renamed and replaced.
+	if isListed && (f.config.reread || f.config.every > 0) {
 		return restartError{changed}
 	}
 	return changed
@@ -151,6 +160,9 @@ func (f *fetcher[T]) unchanged(r *activeSplit[T]) error {
 // explain wraps an error from reading a split. It first checks whether the file has changed, which
 // may be why it ended early.
 func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
+	if changed := r.storage.changed.Load(); changed != nil {
+		return f.restartIfUseful(r, changed)
+	}
 	var changed *ChangedError
 	var bad *UndecodableError
 	if errors.As(err, &changed) || errors.As(err, &bad) {
@@ -160,14 +172,14 @@ func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
 		return cerr
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("the file was removed before it was completely read, or renamed; restore it, or skip such files with file.SkipVanished: %w", err)
+		err = removed(err)
 	}
 	return &ReadError{r.Path, err}
 }
 
 // part returns the Part that the format reads for a split.
 func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
-	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
+	p := NewPart(f.ctx, r.storage, r.Split, f.config.compression)
 	p.warning = &f.warning
 	p.charset = f.config.charset
 	p.warn = func(message string) { f.warnOnce(message, p.Path) }

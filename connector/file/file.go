@@ -53,6 +53,9 @@ type sourceConfig struct {
 	undecodable  func(Undecodable) error
 	skip         bool
 	err          error
+
+	// completeOnArrival is true after QuietFor(0).
+	completeOnArrival bool
 }
 
 const (
@@ -97,8 +100,6 @@ func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 			`file.Source("logs/*.gz", file.Lines(), file.In(file.Remote(s3.Storage(), "s3://bucket")))`)
 	case format == nil:
 		c.err = invalid("file source: the format is nil; pass file.Lines(), for example")
-	case c.every > 0 && c.quiet >= c.remember:
-		c.err = invalid(fmt.Sprintf("file source: file.QuietFor(%v) must be less than the %v for which the source remembers files; pass a longer time to file.Remember", c.quiet, c.remember))
 	}
 	return s
 }
@@ -110,6 +111,11 @@ func (c *sourceConfig) namesURL() bool {
 		return slices.ContainsFunc(c.targets, func(t target) bool { return location.IsURL(t.where) })
 	}
 	return false
+}
+
+func (c *sourceConfig) isRemote() bool {
+	_, is := c.storage.(*remoteStorage)
+	return is
 }
 
 func (c *sourceConfig) fail(message string) {
@@ -156,9 +162,11 @@ func Ignore(patterns ...string) Option {
 }
 
 // Watch makes the source unbounded: it scans for new files at the given interval, which must be
-// positive, and reads each file once. A file is identified by its path, so a file that is touched,
-// replaced or appended to causes a warning and is not read again, unless [RereadChanged] is set.
-// [Remember] sets how long a path is remembered.
+// positive, and reads each new file once it has stopped growing, whatever its age. A scan that finds new files checks them
+// again after a second, or after the interval if that is shorter. [QuietFor] waits for writers that pause for longer.
+//
+// The source also reads each file for a digest of its content. A file that is only touched, uploaded again or renamed is
+// not read twice. If the content of a finished file changes, the job ends with a [ChangedError], unless [RereadChanged] is set.
 //
 // Event time passes the records of a file at the next scan, and stays at the end of the files until another arrives, as
 // in a quiet Kafka partition. If the watermark strategy has Idle, the source becomes idle at the first scan after that timeout.
@@ -171,11 +179,8 @@ func Watch(every time.Duration) Option {
 	}
 }
 
-// Remember sets how long a source with [Watch] remembers the paths that it has discovered. It
-// remembers the files that were modified at most d before the newest file. A new file that is older
-// than that is skipped, with a warning. After a restart with a longer d, the source reads the skipped
-// files that d covers, but no file that it may have read before. A path can be reused once
-// its old file is forgotten. d must be positive. The default is 24 h.
+// Remember sets how long a source with [Watch] remembers a file that is no longer listed. After that, a file with the same
+// path is a new file. A listed file is always remembered. d must be positive. The default is 24 h.
 func Remember(d time.Duration) Option {
 	return func(c *sourceConfig) {
 		if d <= 0 {
@@ -186,12 +191,13 @@ func Remember(d time.Duration) Option {
 }
 
 // QuietFor reads a file only if it has not been modified for d, by the clock of this machine. A
-// source with [Watch] waits for newer files, and a bounded source skips them. The default is 0:
-// files must be complete when they appear, for example because they are renamed into place.
+// source with [Watch] waits for newer files, and a bounded source skips them. While a source with Watch waits for a file,
+// event time stays before the file's first record.
 //
-// While a source with Watch waits for a file, event time stays before the file's first record.
+// QuietFor(0) declares that files are complete when they appear, for example because they are renamed into place. A source
+// with Watch then reads them without checking whether they grow, which saves up to a second.
 func QuietFor(d time.Duration) Option {
-	return func(c *sourceConfig) { c.quiet = max(0, d) }
+	return func(c *sourceConfig) { c.quiet, c.completeOnArrival = max(0, d), d <= 0 }
 }
 
 // SplitSize sets the maximum size in bytes of the ranges into which large files are split. Only
@@ -216,10 +222,9 @@ func Compressed(how Compression) Option {
 // in "filesVanished". By default such a file fails the job.
 func SkipVanished() Option { return func(c *sourceConfig) { c.skipVanished = true } }
 
-// RereadChanged reads a file from its beginning whenever its size or modification time has changed, as
-// for an export that is replaced under one name. A file that is touched or appended to is therefore
-// also read again in full, and so is a log that rotation renames. With [Watch], this applies to all files that the source remembers, and
-// otherwise to the files that it has not finished.
+// RereadChanged reads a file from its beginning whenever it has changed, as for an export that is replaced under one name.
+// A file that is appended to is also read again in full. With [Watch], this applies to each remembered file whose content
+// has changed. Otherwise it applies to each unfinished file whose size or modification time has changed.
 //
 // If a file changes before it is completely read, the job restarts if necessary, warns, and drops the
 // rest of the old content. The records that it has already emitted stay, so they may repeat.
@@ -312,7 +317,10 @@ func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restore
 	if s.config.err != nil {
 		return nil, s.config.err
 	}
-	e := newEnumerator(ctx, &s.config, s.format.Splittable(), restored)
+	e, err := newEnumerator(ctx, &s.config, s.format.Splittable(), restored)
+	if err != nil {
+		return nil, err
+	}
 	if err := e.checkPaths(); err != nil {
 		return nil, errors.Join(err, e.release())
 	}

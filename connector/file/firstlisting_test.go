@@ -101,7 +101,7 @@ func TestCorrectedFileIsNoOtherInput(t *testing.T) {
 	watching(t, func(t *testing.T, w *watch) {
 		w.opts = nil
 		old := Info{"in/a", 1, epoch}
-		m := newSeenFiles(day)
+		var m seenFiles
 		m.first = firstListing{paths: "in", digest: digestOf(old)}
 		state := Enumeration{Started: true, Unassigned: cut(old, 0)}
 		m.store(&state)

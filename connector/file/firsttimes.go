@@ -42,7 +42,7 @@ func (t storedTimes) note(strategy string) Info {
 
 // restoreTimes returns the times that a state holds for a strategy. A corrupt note has none, so the files are opened.
 func restoreTimes(e *Enumeration, strategy string) storedTimes {
-	for _, f := range withNotes(e.Seen) {
+	for _, f := range e.notes {
 		text, ok := strings.CutPrefix(f.Path, timesNote)
 		if !ok {
 			continue

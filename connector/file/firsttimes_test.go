@@ -13,7 +13,7 @@ import (
 func TestGoldenFirstTimes(t *testing.T) {
 	splits := cut(Info{"in/a", 10, epoch}, 5)
 	times := storedTimes{digestOfRange(splits[0]): -1, digestOfRange(splits[1].At(7, 0)): 1_700_000_000_000}
-	state, seen := Enumeration{Started: true, Unassigned: splits}, newSeenFiles(defaultRemember)
+	state, seen := Enumeration{Started: true, Unassigned: splits}, &seenFiles{}
 	seen.store(&state, times.note("strategy"))
 	data, err := enumerationCodec{}.Append(nil, state)
 	expect.NoError(t, err)

@@ -6,76 +6,64 @@ import (
 	"time"
 )
 
-const (
-	// filterBytes is the size of the filter. With 3 bits per path, it takes 1% of unknown paths for known ones
-	// when it holds 20,000 paths, and 32% when it holds 100,000.
-	filterBytes = 32 << 10
-	// maxDeleted is how many deleted files the filter may hold before it is rebuilt. Without a rebuild, a job that
-	// reads and deletes one file per second would fill the filter within a week.
-	maxDeleted = 20_000
-)
-
-// forgottenFiles summarizes, in constant space, the files that seenFiles has dropped. It may take an unknown file
-// for a dropped one, but never the reverse.
+// forgottenFiles describes the files that a restored state may have read without remembering them. Earlier releases
+// forgot each file that was modified before a horizon, and a wrapper of the source can set a horizon too.
 type forgottenFiles struct {
-	// valid is false before the first listing, unless the restored state had a summary.
-	valid bool
-	// filter is a Bloom filter of paths, or empty. It holds the old files of the last listing, and all dropped files
-	// that were modified at or after since.
-	filter []byte
-	since  time.Time
-	// added counts the paths in the filter, and listed the old files in the last listing.
-	added, listed int64
+	horizon time.Time
+	// notes holds the notes from which the other fields derive, for a snapshot that precedes the first listing.
+	notes []Info
+	// skipped holds paths before the horizon that have never been read.
+	skipped map[string]bool
+	// filter is a Bloom filter, or empty. If hasFilter is true, it holds the paths of all forgotten files that were
+	// modified at or after since.
+	filter    []byte
+	hasFilter bool
+	since     time.Time
 }
 
-// bitsOf returns the three bits of a path in a filter that is not empty.
-func (g *forgottenFiles) bitsOf(path string) (bits [3]int) {
-	sum := sha256.Sum256([]byte(path))
-	for i := range bits {
-		bits[i] = int(binary.LittleEndian.Uint64(sum[8*i:]) % uint64(8*len(g.filter)))
+// forgottenIn returns nil if a state has no horizon.
+func forgottenIn(e *Enumeration) *forgottenFiles {
+	if e.Horizon.IsZero() {
+		return nil
 	}
-	return bits
+	g := &forgottenFiles{horizon: e.Horizon, skipped: map[string]bool{}}
+	for _, note := range e.notes {
+		switch kind, text := cutNote(note); kind {
+		case skippedNote:
+			g.skipped[text] = true
+		case filterNote:
+			g.filter, g.hasFilter, g.since = []byte(text), true, note.ModTime
+		case horizonNote:
+			if e.Horizon.After(note.ModTime) { // A wrapper has declared all earlier files as handled, also the unread ones.
+				return &forgottenFiles{horizon: e.Horizon}
+			}
+		default:
+			continue
+		}
+		g.notes = append(g.notes, note)
+	}
+	return g
 }
 
-// mayHold returns false only if the path was not added.
-func (g *forgottenFiles) mayHold(path string) bool {
+// mayHold reports whether a file that is not remembered may have been read. g may be nil.
+func (g *forgottenFiles) mayHold(f Info) bool {
+	if g == nil || !f.ModTime.Before(g.horizon) || g.skipped[f.Path] {
+		return false
+	}
+	return !g.hasFilter || f.ModTime.Before(g.since) || g.filterHas(f.Path)
+}
+
+// filterHas reports whether all three bits of a path are set.
+func (g *forgottenFiles) filterHas(path string) bool {
 	if len(g.filter) == 0 {
 		return false
 	}
-	for _, bit := range g.bitsOf(path) {
+	sum := sha256.Sum256([]byte(path))
+	for i := range 3 {
+		bit := binary.LittleEndian.Uint64(sum[8*i:]) % uint64(8*len(g.filter))
 		if g.filter[bit/8]&(1<<(bit%8)) == 0 {
 			return false
 		}
 	}
 	return true
-}
-
-// excludes reports whether f is certainly not a dropped file.
-func (g *forgottenFiles) excludes(f Info) bool {
-	return !f.ModTime.Before(g.since) && !g.mayHold(f.Path)
-}
-
-func (g *forgottenFiles) add(path string) {
-	if len(g.filter) == 0 {
-		g.filter = make([]byte, filterBytes)
-	}
-	g.added++
-	for _, bit := range g.bitsOf(path) {
-		g.filter[bit/8] |= 1 << (bit % 8)
-	}
-}
-
-// update takes the files of a listing that were dropped, or may have been. All of them are before the horizon.
-func (g *forgottenFiles) update(old []Info, horizon time.Time) {
-	if g.added-int64(len(old)) > maxDeleted {
-		*g = forgottenFiles{since: horizon}
-	}
-	empty := len(g.filter) == 0
-	for _, f := range old {
-		if empty || !g.mayHold(f.Path) {
-			g.add(f.Path)
-		}
-	}
-	g.valid = true
-	g.listed = int64(len(old))
 }

@@ -22,8 +22,10 @@ func (c inputCodec) InputChange(ctx context.Context, stored []byte) (string, err
 	if err != nil || c.config.err != nil {
 		return "", errors.Join(err, c.config.err)
 	}
-	seen := newSeenFiles(c.config.remember)
-	seen.restore(&e)
+	var seen seenFiles
+	if err := seen.restore(&e); err != nil {
+		return "", err
+	}
 	first := seen.first
 	if change := first.otherPaths(c.config); change != "" || first.paths == "" {
 		return change, nil

@@ -16,11 +16,12 @@ func (noReaders) Readers() []int { return nil }
 func TestListingIsNotDoneWhileOneOfItsFilesIsBeingWritten(t *testing.T) {
 	e := &enumerator{
 		ctx: noReaders{}, config: &sourceConfig{every: time.Second, quiet: time.Hour}, started: true,
-		seen: newSeenFiles(defaultRemember), retry: connector.NewRetry(t.Context(), "listing"),
+		retry: connector.NewRetry(t.Context(), "listing"),
 	}
 	done := false
 	list := func(files ...Info) {
-		if err := e.discovered(listing{files, func() { done = true }}, nil); err != nil {
+		scan, err := e.examine(t.Context(), files)
+		if err := e.discovered(listing{files, func() { done = true }, scan}, err); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -22,9 +22,9 @@ const (
 	// previewUndecodable is how many undecodable records end a preview. Otherwise a file of another format would be read
 	// completely, although its reader may fail at the first record.
 	previewUndecodable = 1000
-	// localPreviewers and remotePreviewers are how many splits are opened at once. At 150 ms per file in an object
+	// localRequests and remoteRequests are how many files are opened at once. At 150 ms per file in an object
 	// storage, 10,000 files take 47 seconds.
-	localPreviewers, remotePreviewers = 8, 32
+	localRequests, remoteRequests = 8, 32
 	// largeFile is the size above which only as many files are previewed at once as the source has readers. A preview
 	// can need the memory of a reader: a Parquet page with 1,024 values of 100 kB takes 100 MB, for any number of records.
 	largeFile = 8 << 20
@@ -60,10 +60,6 @@ func (csvFormat[T]) isText()    {}
 
 // firstWatermarks returns the first watermark of each split. It runs outside the enumerator's goroutine.
 func (e *enumerator) firstWatermarks(ctx context.Context, splits []Split, readers int) []int64 {
-	previewers := remotePreviewers
-	if _, isLocal := e.config.storage.(local); isLocal {
-		previewers = localPreviewers
-	}
 	large := make(chan struct{}, readers)
 	preview := func(s Split) int64 {
 		if e.needsMemoryOfReader(s) {
@@ -73,17 +69,26 @@ func (e *enumerator) firstWatermarks(ctx context.Context, splits []Split, reader
 		return e.firstWatermark(ctx, s)
 	}
 	firsts := make([]int64, len(splits))
+	e.inParallel(ctx, len(splits), func(i int) { firsts[i] = preview(splits[i]) })
+	return firsts
+}
+
+// inParallel calls request for each number below n, unless ctx ends. Each call makes requests to the storage.
+func (e *enumerator) inParallel(ctx context.Context, n int, request func(i int)) {
+	workers := remoteRequests
+	if _, isLocal := e.config.storage.(local); isLocal {
+		workers = localRequests
+	}
 	var next atomic.Int64
 	var running sync.WaitGroup
-	for range min(previewers, len(splits)) {
+	for range min(workers, n) {
 		running.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(splits)) && ctx.Err() == nil; i = next.Add(1) - 1 {
-				firsts[i] = preview(splits[i])
+			for i := next.Add(1) - 1; i < int64(n) && ctx.Err() == nil; i = next.Add(1) - 1 {
+				request(int(i))
 			}
 		})
 	}
 	running.Wait()
-	return firsts
 }
 
 // needsMemoryOfReader reports whether the preview of a split can take much memory. Zstandard has windows of up to 128 MiB.

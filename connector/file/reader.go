@@ -27,7 +27,7 @@ type reader[T any] struct {
 func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, f Format[T]) *reader[T] {
 	reading, stop := context.WithCancel(ctx.Context())
 	fetcher := &fetcher[T]{
-		ctx: reading, config: c, format: f, counter: ctx, log: ctx.Logger(),
+		ctx: reading, config: c, format: f, counter: ctx, log: ctx.Logger(), send: ctx.SendEvent,
 		paused: map[string]bool{}, warning: splitreader.PanicWarning{Log: ctx.Logger()},
 	}
 	fetcher.storage, fetcher.release = c.connect()

@@ -21,7 +21,7 @@ import (
 //
 //	file.Source("logs/*.gz", file.Lines(), file.In(file.Remote(s3.Storage(), "s3://bucket/shop")))
 //
-// Paths are relative to the URL. Files and directories whose names begin with a dot are not listed.
+// Paths are relative to the URL. In an object storage, any key is read; in HDFS, names that begin with a dot are not listed.
 // A directory exists only while it contains files: a source with [Watch] waits for the first file,
 // and a bounded source fails.
 func Remote(s storage.Scheme, url string) Storage { return newRemote(s, url) }
@@ -125,9 +125,9 @@ func (r *remoteStorage) List(ctx context.Context, dir string, deep bool, fn func
 	}
 	empty := true
 	var ended error
-	err = b.ListDated(ctx, strings.TrimSuffix(prefix, "/"), func(name string, size int64, written time.Time) error {
+	err = b.ListDated(blobs.WithAnyKeys(ctx), strings.TrimSuffix(prefix, "/"), func(name string, size int64, written time.Time) error {
 		empty = false
-		if !deep && strings.Contains(strings.TrimPrefix(name, prefix), "/") {
+		if !deep && strings.Contains(strings.TrimLeft(strings.TrimPrefix(name, prefix), "/"), "/") {
 			return nil
 		}
 		ended = fn(Info{Path: name, Size: size, ModTime: written})
@@ -161,28 +161,36 @@ func (r *remoteStorage) Stat(ctx context.Context, path string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	size, written, err := b.Stat(ctx, path)
+	size, written, err := b.Stat(blobs.WithAnyKeys(ctx), path)
 	if err != nil {
 		return Info{}, r.failed(err)
 	}
 	return Info{Path: path, Size: size, ModTime: written}, nil
 }
 
-// Open implements Storage.
+// Open implements Storage. Its reader fails if the file is replaced.
 func (r *remoteStorage) Open(ctx context.Context, path string, offset int64) (io.ReadCloser, error) {
-	b, err := r.open(ctx)
+	f, err := r.Stat(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	size, _, err := b.Stat(ctx, path)
+	return pin(r, f).Open(ctx, path, offset)
+}
+
+// getRange returns n bytes of a file, and the tag of their version if the storage has tags.
+func (r *remoteStorage) getRange(ctx context.Context, path string, off, n int64) (data []byte, tag string, err error) {
+	b, err := r.open(ctx)
 	if err != nil {
-		return nil, r.failed(err)
+		return nil, "", err
 	}
-	return newBlob(ctx, size, min(offset, size), func(ctx context.Context, off, n int64) ([]byte, error) {
-		data, err := b.GetRange(ctx, path, off, n)
-		if err != nil {
-			return nil, r.failed(err)
-		}
-		return data, nil
-	}), nil
+	ctx = blobs.WithAnyKeys(ctx)
+	if tagged, ok := b.(blobs.Tagged); ok {
+		data, tag, err = tagged.GetTaggedRange(ctx, path, off, n)
+	} else {
+		data, err = b.GetRange(ctx, path, off, n)
+	}
+	if err != nil {
+		return nil, "", r.failed(err)
+	}
+	return data, tag, nil
 }

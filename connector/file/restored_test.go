@@ -68,14 +68,3 @@ func TestSourceThatEmbedsFilesKeepsItsSplitsWithTheReaders(t *testing.T) {
 		t.Error("want only the file source itself to get its splits back")
 	}
 }
-
-func TestSeenHoldsOnlyFiles(t *testing.T) {
-	m := newSeenFiles(day)
-	m.take([]Info{{"new", 1, epoch}, {"old", 1, epoch.Add(-3 * day)}}, epoch)
-	var e Enumeration
-	m.store(&e)
-	decoded, err := enumerationCodec{}.Decode(snapshotOf(e).Enumerator)
-	if err != nil || len(e.Seen) != 1 || len(decoded.Seen) != 1 || len(withNotes(decoded.Seen)) == 1 {
-		t.Errorf("got %d and %d files and the error %v, want one file, and notes after it", len(e.Seen), len(decoded.Seen), err)
-	}
-}

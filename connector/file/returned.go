@@ -2,6 +2,8 @@ package file
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"slices"
 )
 
@@ -11,6 +13,7 @@ import (
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	e.unassigned = append(slices.Clone(splits), e.unassigned...)
 	e.backlog += len(splits)
+	delete(e.reading, subtask)
 	e.seen.noteUnread(splits)
 	for _, s := range splits {
 		if e.order == nil && (!e.assigning || s.Next != Begin) {
@@ -48,6 +51,15 @@ func (e *enumerator) own(subtask int, s Split) {
 	e.owned[subtask][s.SplitID()] = true
 }
 
+// keepOwner passes the owner of a split on to its replacement.
+func (e *enumerator) keepOwner(old, replacement Split) {
+	for _, ids := range e.owned {
+		if ids[old.SplitID()] {
+			ids[replacement.SplitID()] = true
+		}
+	}
+}
+
 // returnOwned gives each registered reader those of its splits that are still unassigned.
 func (e *enumerator) returnOwned() error {
 	if len(e.owned) == 0 {
@@ -60,6 +72,7 @@ func (e *enumerator) returnOwned() error {
 		}
 		e.backlog -= len(own)
 		e.dropRequest(subtask)
+		e.reading[subtask] = append(e.reading[subtask], own...)
 		if err := e.ctx.Assign(subtask, own...); err != nil {
 			return err
 		}
@@ -86,14 +99,18 @@ func (e *enumerator) takeOwned(subtask int) (own []Split) {
 	return own
 }
 
-// checkReturned restarts the whole job if the file of a failed reader has changed. Other readers may have ranges of that
-// file, so only the enumerator of a new attempt knows how far it was read.
+// checkReturned restarts the whole job if the file of a failed reader has changed or moved. Other readers may have ranges
+// of that file, so only the enumerator of a new attempt knows how far it was read.
 func (e *enumerator) checkReturned(splits []Split) {
 	splits = slices.CompactFunc(splits, func(a, b Split) bool { return a.Path == b.Path })
 	e.ctx.CallAsync(func(ctx context.Context) (any, error) {
 		for _, s := range splits {
-			if now, err := e.storage.Stat(ctx, s.Path); err == nil && !sameVersion(now, s.Info) {
+			now, err := e.storage.Stat(ctx, s.Path)
+			if err == nil && !sameVersion(now, s.Info) {
 				return nil, restartError{&ChangedError{s.Info, now}}
+			}
+			if mayBeRenamed := errors.Is(err, fs.ErrNotExist) && e.config.every > 0; mayBeRenamed && !e.config.skipVanished {
+				return nil, &ReadError{s.Path, removed(err)}
 			}
 		}
 		return nil, nil

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -79,15 +80,21 @@ func rangeStart(size, i, n int64) int64 { return size/n*i + min(i, size%n) }
 type Enumeration struct {
 	// Started is true if the first discovery is done.
 	Started bool
-	// Seen holds the discovered files that a later listing may return again. A file that is not in
-	// Seen and was last modified before Horizon counts as handled. Only sources with Watch use
-	// these fields. Pass the slice on unchanged: with a copy, the source no longer knows which old files it has skipped.
-	// A longer [Remember] reads such files, but never one before a Horizon that a wrapper has raised.
+	// Digests describes the files that a source with [Watch] remembers. A wrapper of the source must pass it on unchanged.
+	Digests []byte
+	// Seen holds further files that count as read. So does each file of the next listing that was modified before Horizon
+	// and is not remembered. The source moves both to Digests. They come from an earlier release, or from a wrapper.
 	Seen    []Info
 	Horizon time.Time
 	// Unassigned holds the splits that are not assigned to a reader.
 	Unassigned []Split
+
+	// notes holds the rest of the state. If a wrapper drops it, the source notices fewer changes of its input.
+	notes []Info
 }
+
+// Remembered returns the number of files that the source remembers.
+func (e Enumeration) Remembered() int { return len(e.Digests)/recordBytes + len(e.Seen) }
 
 type splitCodec struct{}
 
@@ -117,7 +124,7 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 	}
 	dst = binary.AppendVarint(dst, started)
 	dst = appendTime(dst, e.Horizon)
-	seen := withNotes(e.Seen)
+	seen := slices.Concat(e.Seen, e.notes)
 	dst = binary.AppendVarint(dst, int64(len(seen)))
 	for _, f := range seen {
 		dst = appendInfo(dst, f)
@@ -126,6 +133,11 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 	for _, s := range e.Unassigned {
 		dst = appendSplit(dst, s)
 	}
+	// An earlier release refuses the additional bytes. If it ignored them, it would read all files again.
+	if len(e.Digests) > 0 {
+		dst = binary.AppendVarint(dst, int64(len(e.Digests)))
+		dst = append(dst, e.Digests...)
+	}
 	return dst, nil
 }
 
@@ -133,11 +145,18 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 	r := &varint.Reader{Rest: src}
 	e := Enumeration{Started: r.Int64() == 1, Horizon: decodeTime(r)}
 	for range r.Count() {
-		e.Seen = append(e.Seen, decodeInfo(r))
+		if f := decodeInfo(r); isNote(f) {
+			e.notes = append(e.notes, f)
+		} else {
+			e.Seen = append(e.Seen, f)
+		}
 	}
-	e.Seen = hideNotes(withHorizon(e.Seen, e.Horizon))
+	e.notes = withHorizon(e.notes, e.Horizon)
 	for range r.Count() {
 		e.Unassigned = append(e.Unassigned, decodeSplit(r))
+	}
+	if len(r.Rest) > 0 {
+		e.Digests = decodeDigests(r)
 	}
 	if err := r.End(); err != nil {
 		return Enumeration{}, fmt.Errorf("cannot decode the enumerator state of a file source: %w", err)

@@ -96,7 +96,7 @@ func (t target) matches(listed string) bool {
 	if listed == t.dir { // the target names this file directly
 		return len(t.elems) == 0
 	}
-	rel := listed
+	rel := strings.TrimPrefix(listed, "/") // A key in a bucket can begin with a slash.
 	if t.dir != "." {
 		rel = strings.TrimPrefix(strings.TrimPrefix(listed, t.dir), "/")
 	}

@@ -21,7 +21,7 @@ type timeOrder struct {
 	isText  bool // see textFormat
 	// first holds the first watermarks of the queue, of growing and of reading, as far as they are known.
 	first map[rangeID]int64
-	// growing holds, by path, the first range of each file that will be read once QuietFor allows it.
+	// growing holds, by path, the first range of each file that will be read once it is complete.
 	growing map[string]Split
 	// reading holds the last split of each subtask, which a restore may return to the queue.
 	reading map[int]Split
@@ -80,13 +80,13 @@ func (o *timeOrder) awaitPreviews(ctx context.Context) {
 
 // noteGrowing replaces the growing files.
 func (e *enumerator) noteGrowing(writing map[string]Info) {
-	if e.order == nil || e.config.every <= 0 {
+	if e.order == nil {
 		return
 	}
 	e.order.growing = map[string]Split{}
 	for path, f := range writing {
-		_, isKnown := e.seen.seen[path]
-		if willBeRead := !isKnown || e.config.reread; willBeRead {
+		read, _ := e.seen.get(pathDigest(path))
+		if willBeRead := read.size == 0 || e.config.reread; willBeRead {
 			e.order.growing[path] = e.cut(f)[0]
 		}
 	}
@@ -234,6 +234,7 @@ func (e *enumerator) awaitsPreviews() bool {
 func (e *enumerator) assignNext(subtask int) error {
 	next := e.unassigned[0]
 	e.unassigned, e.backlog = e.unassigned[1:], e.backlog-1
+	e.reading[subtask] = append(e.reading[subtask], next)
 	o := e.order
 	if o == nil {
 		return e.ctx.Assign(subtask, next)

@@ -139,7 +139,7 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	case h.AwaitsRedelivery:
 		s.Cause = source + " waits for its queue to repeat the messages of the previous run (RedeliveryDelay); this ends by itself"
 	case h.Folder.GrowingFile != "" && h.Watermark <= watermark:
-		s.Cause = fmt.Sprintf("%s waits until the file %q has not changed for the time of file.QuietFor; rotate the file, or exclude it with file.Ignore",
+		s.Cause = fmt.Sprintf("%s waits until the file %q has stopped growing, and is older than any file.QuietFor; rotate the file, or exclude it with file.Ignore",
 			source, h.Folder.GrowingFile)
 	case h.AwaitsDiscovery:
 		s.Cause = source + " waits for a discovery of new splits to finish; check that discovery succeeds and that its interval is short"

@@ -21,7 +21,7 @@ func decoders() []savepoint.Option {
 		}),
 		decoder(new(file.Files[[]byte]).SplitCodec(), fileSplit),
 		decoder(new(file.Files[[]byte]).EnumeratorCodec(), func(e file.Enumeration) codec.Record {
-			return codec.Record{{Name: "seen", Value: len(e.Seen)}, {Name: "unassigned", Value: records(e.Unassigned, fileSplit)}}
+			return codec.Record{{Name: "seen", Value: e.Remembered()}, {Name: "unassigned", Value: records(e.Unassigned, fileSplit)}}
 		}),
 		decoder(new(datagen.Sequence[int]).SplitCodec(), datagenSplit),
 		decoder(new(datagen.Sequence[int]).EnumeratorCodec(), func(e datagen.Enumeration) codec.Record {
