@@ -217,8 +217,8 @@ func TestGrowingFileWithoutARecordIsNotOvertaken(t *testing.T) {
 	}
 }
 
-// The source will not read what is appended to a file that it has read.
-func TestAppendedFileHoldsNoEventTime(t *testing.T) {
+// The source will not read a file again that is only touched.
+func TestTouchedFileHoldsNoEventTime(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		dir := f.TempDir()
 		f.write(filepath.Join(dir, "read"), 0)
@@ -227,8 +227,8 @@ func TestAppendedFileHoldsNoEventTime(t *testing.T) {
 		})
 		pass(2 * time.Minute)
 		f.write(filepath.Join(dir, "next"), 60, 120)
-		for n := range int64(12) {
-			f.write(filepath.Join(dir, "read"), n)
+		for range 12 {
+			f.must(os.Chtimes(filepath.Join(dir, "read"), time.Now(), time.Now()))
 			pass(10 * time.Second)
 		}
 		f.wantCount(2, h.Status().RecordsLate)

@@ -122,7 +122,7 @@ func TestHoldingFolderDoesNotStallAnAssigner(t *testing.T) {
 		h := f.start(4, build)
 		for i := range int64(10) {
 			f.export(dir, span(i*120, (i+1)*120)...)
-			pass(3 * time.Second)
+			pass(5 * time.Second) // Two scans, and the check that the file does not grow.
 			f.wantCount(int(2*i+1), h.Status().RecordsLate)
 		}
 		f.must(h.Stop(f.ctx))
