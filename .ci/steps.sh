@@ -677,6 +677,7 @@ kafka_tests() { # [CONNECTOR_TESTS]
   real_tests ./cmd/weir/internal/command '^Test.*$/^real$' "GOFLAGS=$GOFLAGS -skip=^TestRealSlots" # That test needs PostgreSQL.
   real_tests ./internal/tests/replace '^Test(Rebuilt|DryRunBeside)/^real$'
   real_tests ./internal/tests/destinations '^TestKafka/^real$/^(missing_directory|fresh|other_writers)$'
+  real_tests ./internal/tests/tables '^Test(KafkaTableEquals|ReloadDeletes)/^real$'
   real_tests ./examples/kafkaexactlyonce ^TestReal
   go run ./examples/quickstart --records 200000 --bootstrap-servers "$WEIR_KAFKA"
 }

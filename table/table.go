@@ -21,18 +21,27 @@ type Table[K comparable, V any] struct {
 type Upsert[K comparable, V any] = connector.Upsert[K, V]
 
 // From reads a table from a source, such as kafka.TableSource or kafka.DebeziumSource. The upserts of
-// one key must be in one split, because only a split has an order. An upsert that repeats the stored row
-// and the deletion of an absent key have no effect.
+// one key must be in one split, because only a split has an order; between the partitions of those two sources, the
+// later timestamp wins. An upsert that repeats the stored row and the deletion of an absent key have no effect.
 //
 // The source has the id, and the operator ID-rows stores the rows.
 //
 //go:noinline
 func From[K comparable, V any, S connector.Split, E any](j *stream.Job, id string, src connector.Source[Upsert[K, V], S, E], opts ...stream.Option) Table[K, V] {
-	c, upserts := addSource(j, id, endpoint.NewSource(src, noEventTime()), opts)
-	rows := c.Helper("rows", declare.KeyBy(upserts, func(u Upsert[K, V]) K { return u.Key }))
-	return Table[K, V]{tables.Latest(c, rows, tables.TypeOf[K, V](), func(u erased.Ref) erased.Ref {
-		return erased.RefTo(erased.As[Upsert[K, V]](u).Value)
+	source := endpoint.NewRowSource(src, noEventTime())
+	c, upserts := addSource(j, id, source, opts)
+	rows := c.Helper("rows", declare.KeyBy(upserts, func(r endpoint.Row[K, V]) K { return r.Key }))
+	return Table[K, V]{storeRows(c, rows, source, tables.TypeOf[K, V](), func(r erased.Ref) erased.Ref {
+		return erased.RefTo(erased.As[endpoint.Row[K, V]](r).Value)
 	})}
+}
+
+// storeRows ends the call of From.
+func storeRows(c, rows *declare.Call, src *endpoint.Source, t *tables.Type, value func(erased.Ref) erased.Ref) *tables.Table {
+	if src.ReplaysRows() {
+		return tables.Replayed(c, rows, t, value, erased.FieldNamed(src.Records().Reflect, "Origin"))
+	}
+	return tables.Latest(c, rows, t, value)
 }
 
 //go:noinline

@@ -136,7 +136,7 @@ func watch[K comparable, V any](ctx context.Context, target *liveread.Binding, r
 // Debezium, or results that wait for a window or a timer. Give ctx a deadline. Before the call of Serve, the error
 // wraps state.ErrNotReady.
 //
-// Sync also waits while the PostgreSQL source reloads a table from which the view is derived.
+// Sync also waits while a source of PostgreSQL or Kafka reloads a table from which the view is derived.
 //
 // Other sources contribute what they have emitted. If the table has only such sources and one is unbounded, the
 // error wraps errors.ErrUnsupported.

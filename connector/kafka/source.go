@@ -220,11 +220,13 @@ func (s *TopicSource[T]) ReportsBacklog() bool {
 }
 
 // SplitCodec returns the codec that stores splits in snapshots.
-func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{s.config.decimalFields} }
+func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] {
+	return splitCodec{s.config.decimalFields, s.config.table}
+}
 
 // EnumeratorCodec returns the codec that stores the enumerator's state in snapshots.
 func (s *TopicSource[T]) EnumeratorCodec() codec.Codec[Enumeration] {
-	return inputCodec{config: &s.config}
+	return inputCodec{enumerationCodec{s.config.table}, &s.config}
 }
 
 // NewEnumerator creates the enumerator. It does not connect.

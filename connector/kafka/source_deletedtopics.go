@@ -86,6 +86,7 @@ func (r *reader) onFinished() splitreader.Option { return splitreader.OnFinished
 // topic was deleted, it returns the split to the enumerator.
 func (r *reader) finished(id string) {
 	delete(r.positions, id)
+	r.table.remove(id)
 	gone, ok := r.deleted.LoadAndDelete(id)
 	if !ok {
 		return

@@ -151,6 +151,9 @@ func (d discoverer) splits(ctx context.Context, found *discovery, parts []partit
 	splits := make([]Split, 0, len(parts))
 	for _, p := range parts {
 		s := Split{Topic: p.topic, TopicID: found.topics[p.topic].ID, Partition: p.number, Next: starts[p], Stop: NoStop, LeaderEpoch: -1}
+		if d.config.table {
+			s.table.currentAt = unread
+		}
 		if stops != nil {
 			s.Stop = stops[p]
 		}

@@ -47,6 +47,8 @@ type enumerator struct {
 	// retry reports failed periodic discoveries. failing is true if the last discovery failed.
 	retry   client.Retrier
 	failing bool
+	// resumption is used only for a table.
+	resumption tableResumption
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *kgo.Client, restored *Enumeration) *enumerator {
@@ -61,6 +63,7 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *
 		missing:    map[string]bool{},
 	}
 	if restored != nil {
+		e.resumption.isDue = c.table
 		e.started = restored.Started
 		e.unassigned = slices.Clone(restored.Unassigned)
 		for _, k := range restored.Known {
@@ -80,6 +83,9 @@ func (e *enumerator) addKnown(k Identity) {
 func (e *enumerator) bounded() bool { return e.config.stop != nil }
 
 func (e *enumerator) Start() error {
+	if err := e.acceptReload(); err != nil {
+		return err
+	}
 	if e.bounded() && e.started {
 		e.ready = true // A bounded source discovers partitions only once.
 		return nil
@@ -156,9 +162,9 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	has := e.partitionsWithSplit()
 	isAdded := func(s Split) bool { return !has[s.partition()] && e.knowsTopicOf(s) }
-	if e.config.table && slices.ContainsFunc(d.found, isAdded) {
-		e.ctx.Logger().Warn("a topic of the table has new partitions, so keys move between partitions and an old row can replace a newer row; " +
-			"write the rows to a new topic and start with --fresh")
+	if e.config.table && !e.feedsTable() && slices.ContainsFunc(d.found, isAdded) {
+		e.ctx.Logger().Warn("a topic of the table has new partitions, so keys move between partitions and an old row can follow a newer row; " +
+			"pass the source to table.From, and not to a stream or a hybrid source")
 	}
 	for _, s := range d.found {
 		if _, awaited := e.successors[s.partition()]; awaited {
@@ -281,7 +287,7 @@ func (e *enumerator) AddReader(subtask int) error { return e.assignTo(subtask) }
 
 // assignTo assigns a subtask's splits to its reader, and signals the end of a bounded source.
 func (e *enumerator) assignTo(subtask int) error {
-	if e.restarting[subtask] > 0 {
+	if e.restarting[subtask] > 0 || e.awaitsResumption() {
 		return nil
 	}
 	e.placeUnassigned()
@@ -338,6 +344,7 @@ func (e *enumerator) endAssignment(subtask int) error {
 // AddSplitsBack keeps the splits for the next registration of their owner.
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	e.unassign(splits...)
+	e.resumption.isDue = e.config.table
 	for _, s := range splits {
 		if e.config.reads(s.Topic) {
 			e.owners.noteReturned(s.partition(), subtask)

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // batchRecords is the maximum number of elements in a batch. The last record may exceed it by
@@ -217,6 +218,9 @@ func (f *fetcher) decodeRecords(r *activeSplit, records []*kgo.Record, into elem
 			continue
 		case taken > 0 && rec.LeaderEpoch != r.LeaderEpoch:
 			return taken, nil // All records of a batch have the same leader epoch.
+		}
+		if r.table.reload == jobcontext.RepeatedKey && rec.Offset < r.table.repeatsTo {
+			rec.Value = nil // The table has the value, so only the key is decoded.
 		}
 		if !rec.Attrs.IsControl() {
 			if err := f.decodeRecord(rec, into); err != nil {

@@ -29,6 +29,9 @@ func (r *reader) InitialBacklog() (records int64, ok bool) {
 		r.load.backlog = r.countBacklog()
 	}
 	records = r.load.backlog
+	if records == 0 && r.table.isReloading() {
+		return 1, true // The end of the reload has yet to be emitted.
+	}
 	if records == 0 && r.probe.config.stop != nil {
 		return -1, true // A bounded source is loaded at its end.
 	}

@@ -19,7 +19,7 @@ func TestInitialLoadEndsAtTheFirstHighWatermark(t *testing.T) {
 	}
 	want(0, -1)
 	for range 2 {
-		if _, err := (offsetChecker{p.config, c.adm, &p.meter, p.noteEnds}).check(c.deadline(), []Split{p.split}); err != nil {
+		if _, err := (offsetChecker{p.config, c.adm, &p.meter, p.probe}).check(c.deadline(), []Split{p.split}); err != nil {
 			t.Fatal(err)
 		}
 		want(1, 1)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,8 +42,8 @@ type offsetChecker struct {
 	config  *sourceConfig
 	adm     *kadm.Client
 	counter connector.Counter
-	// noteEnds receives the high watermarks.
-	noteEnds func(map[partition]int64)
+	// probe receives the high watermarks, and the policies of a table's topics.
+	probe *probe
 }
 
 // check returns the splits with the offsets to read from. It retries up to the StartTimeout.
@@ -77,57 +76,40 @@ func (a offsetChecker) checkOnce(ctx context.Context, splits []Split) ([]Split, 
 	if err != nil {
 		return nil, err
 	}
-	a.noteEnds(ends)
+	policies, err := a.policies(ctx, topicsOf(parts))
+	if err != nil {
+		return nil, err
+	}
+	a.probe.noteEnds(ends)
 	admitted := make([]Split, len(splits))
 	for i, s := range splits {
 		p := parts[i]
+		if policies[s.Topic].onlyCompacts && s.Next < starts[p] {
+			s = s.At(starts[p], -1) // Later records have replaced those before the start.
+		}
 		if admitted[i], err = a.reposition(s, starts[p], ends[p], stable[p]); err != nil {
 			return nil, err
 		}
 	}
-	resumed := map[string][]Split{}
-	for _, s := range admitted {
-		if a.config.table && starts[s.partition()] < s.Next && s.Next < stable[s.partition()] {
-			resumed[s.Topic] = append(resumed[s.Topic], s)
-		}
-	}
-	for topic, splits := range resumed {
-		a.checkTombstones(ctx, topic, splits)
-	}
 	return admitted, nil
 }
 
-// checkTombstones warns if compaction may have removed unread tombstones of a table's splits. It takes all splits of
-// a topic, because each request lists the whole topic.
-func (a offsetChecker) checkTombstones(ctx context.Context, topic string, splits []Split) {
-	log := health.Logger(a.counter.Context())
-	kept, err := a.tombstonesKeptFrom(ctx, topic, partitionsOf(splits))
-	if ctx.Err() != nil {
-		return
+// policies returns the cleanup policies of a table's topics, and passes them to its reader. It returns nil for any
+// other source.
+func (a offsetChecker) policies(ctx context.Context, topics []string) (map[string]cleanupPolicy, error) {
+	if a.probe.table == nil {
+		return nil, nil
 	}
-	if err != nil {
-		log.Warn(uncheckedTombstones, "topic", topic, "error", err)
-		return
-	}
-	for _, s := range splits {
-		if s.Next < kept[s.partition()] {
-			log.Warn("the table resumes at records that are compacted or older than delete.retention.ms, "+
-				"so it may keep deleted rows; "+
-				"if the job was stopped or behind for that long, empty the destination and start with --fresh",
-				"partition", s.partition().String(), "offset", s.Next)
+	policies := map[string]cleanupPolicy{}
+	for _, topic := range topics {
+		policy, err := cleanupPolicyOf(ctx, a.adm, topic)
+		if err != nil {
+			return nil, err
 		}
+		policies[topic] = policy
 	}
-}
-
-// tombstonesKeptFrom returns the offsets from which no tombstone is old enough to be removed, or nil if none is.
-func (a offsetChecker) tombstonesKeptFrom(
-	ctx context.Context, topic string, parts []partition,
-) (map[partition]int64, error) {
-	retention, err := tombstoneRetention(ctx, a.adm, topic)
-	if err != nil || retention >= time.Now().UnixMilli() {
-		return nil, err
-	}
-	return resolver{adm: a.adm}.after(ctx, time.Now().UnixMilli()-retention, parts)
+	a.probe.table.notePolicies(policies)
+	return policies, nil
 }
 
 // reposition applies the MissingOffset policy to a split whose next offset does not exist. A split
@@ -148,6 +130,7 @@ func (a offsetChecker) reposition(s Split, start, end, stable int64) (Split, err
 		connector.ReportSkipped(a.counter, to-s.Next, fmt.Sprintf("%s at offset %d", s.partition(), s.Next),
 			fmt.Errorf("the offset no longer exists, and kafka.OnMissingOffset resumes at %d", to))
 	} else if s.Next > end {
+		s.table.repeatsTo = 0 // The offsets will have other records.
 		health.Logger(a.counter.Context()).Warn("the partition ends before the source's offset, as after a truncation, and kafka.OnMissingOffset resumes at an earlier offset; "+
 			"GoToEarliest can repeat records, and GoToLatest skips those that were written since the truncation",
 			"partition", s.partition().String(), "offset", s.Next, "resumes_at", to)

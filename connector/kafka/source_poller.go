@@ -99,7 +99,7 @@ func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
 	p := newProbe(c, cl, m)
 	return &poller{
 		config: c, client: cl.Client, refused: cl.refused, meter: m, probe: p,
-		checker: offsetChecker{c, kadm.NewClient(cl.Client), m, p.noteEnds},
+		checker: offsetChecker{c, kadm.NewClient(cl.Client), m, p},
 		splits:  map[partition]*activeSplit{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},

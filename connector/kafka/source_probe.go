@@ -41,6 +41,8 @@ type probe struct {
 	client  *kgo.Client
 	meter   meter
 	limiter *fetch.Limiter // may be nil
+	// table is nil unless the source reads a table.
+	table *tableReader
 	// lastScan is when a scan last found that a partition merely waits. It belongs to the goroutine of the probe.
 	lastScan time.Time
 
@@ -81,8 +83,6 @@ type progress struct {
 	// transactions and compacted batches. deliverable is true if a record at emptyTo is.
 	emptyTo     int64
 	deliverable bool
-	// samples begins with the newest end that a table has reached, or with its first position.
-	samples []endSample
 }
 
 const unknownOffset = -1
@@ -94,7 +94,7 @@ func newProbe(c *sourceConfig, cl consumer, m meter) *probe {
 // watch adds a partition, or resets it after its position has jumped.
 func (p *probe) watch(s Split) {
 	p.mu.Lock()
-	p.partitions[s.partition()] = &progress{Split: s, id: s.SplitID(), movedAt: time.Now(), readable: unknownOffset, samples: []endSample{{s.Next, time.Now()}}}
+	p.partitions[s.partition()] = &progress{Split: s, id: s.SplitID(), movedAt: time.Now(), readable: unknownOffset}
 	p.mu.Unlock()
 	if p.stop == nil {
 		var ctx context.Context
@@ -248,8 +248,8 @@ func (p *probe) round(ctx context.Context) *probeError {
 			}
 		})
 	}
-	if p.config.table {
-		p.checkTableLag(ctx, began)
+	if p.table != nil {
+		p.table.check(ctx, time.Now())
 	}
 	p.mu.Lock()
 	fetchErr := p.fetchErr

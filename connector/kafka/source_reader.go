@@ -32,6 +32,8 @@ type reader struct {
 	positions   map[string]*Split
 	assignments int
 	load        initialLoad
+	// table is nil unless the source reads a table.
+	table *tableReader
 	// untrack is nil unless the reader has offered its tail.
 	untrack func()
 
@@ -64,6 +66,9 @@ type consumer struct {
 func newReader(ctx connector.ReaderContext, f *fetcher, committer *kgo.Client) *reader {
 	r := &reader{ctx: ctx, probe: f.probe, deleted: &f.deleted, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
 	r.positions = map[string]*Split{}
+	if f.config.table {
+		r.table = newTableReader(f.probe, ctx.Wake)
+	}
 	if committer != nil {
 		r.group = &groupCommitter{
 			group: f.config.group, client: committer, adm: kadm.NewClient(committer), log: ctx.Logger(), count: ctx.Count,
@@ -75,10 +80,17 @@ func newReader(ctx connector.ReaderContext, f *fetcher, committer *kgo.Client) *
 
 // observing returns the context for the splitReader, which keeps r.positions up to date.
 func (r *reader) observing() connector.ReaderContext {
-	return emitted.Context{ReaderContext: r.ctx, Moved: r.moved}
+	observer := emitted.Context{ReaderContext: r.ctx, Moved: r.moved}
+	if r.table != nil && r.table.batch != nil {
+		observer.Emitting = r.table.describe
+	}
+	return observer
 }
 
-func (r *reader) moved(id string, next int64) { r.positions[id].Next = next }
+func (r *reader) moved(id string, next int64) {
+	r.positions[id].Next = next
+	r.table.moved(id, next)
+}
 
 func (r *reader) Start() error {
 	if r.group != nil {
@@ -103,6 +115,7 @@ func (r *reader) AddSplits(splits []Split) error {
 	r.assignments++
 	for _, s := range splits {
 		r.positions[s.SplitID()] = &s
+		r.table.add(s)
 	}
 	return r.splitReader.AddSplits(splits)
 }
@@ -112,13 +125,14 @@ func (r *reader) AddSplits(splits []Split) error {
 func (r *reader) trackOffsets(splits []Split) {
 	for _, s := range splits {
 		if !s.startsAfterStop() {
-			r.read[s.partition()] = s
+			r.read[s.partition()] = s.withoutReload()
 		}
 	}
 }
 
 func (r *reader) Snapshot(checkpoint int64) ([]Split, error) {
 	splits, err := r.splitReader.Snapshot(checkpoint)
+	r.table.complete(splits)
 	if err != nil || r.group == nil {
 		return splits, err
 	}

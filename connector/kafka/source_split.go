@@ -23,6 +23,9 @@ type Split struct {
 	// LeaderEpoch is the leader epoch of the last record read, or -1 if it is unknown. It is used
 	// to detect log truncation.
 	LeaderEpoch int32
+
+	// table is zero unless the source reads a table.
+	table tableSplit
 }
 
 // NoStop is the Stop of an unbounded split.
@@ -84,28 +87,49 @@ type Identity struct {
 	Partition int32
 }
 
-type splitCodec struct{ decimalFields []string }
+type splitCodec struct {
+	decimalFields []string
+	table         bool
+}
+
+// ReplaysRows tells table.From that the readers fill a jobcontext.RowBatch.
+func (c splitCodec) ReplaysRows() bool { return c.table }
+
+// formatVersion returns the version of the splits and the enumeration. Only those of a table have a tableSplit.
+func formatVersion(table bool) int {
+	if table {
+		return 2
+	}
+	return 1
+}
 
 // DecimalFields gives the engine graph.Decimals.Fields. A method of the source would be public.
 func (c splitCodec) DecimalFields() []string { return c.decimalFields }
 
-func (splitCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.split", Version: 1} }
+func (c splitCodec) Format() codec.Format {
+	return codec.Format{ID: "weir.kafka.split", Version: formatVersion(c.table)}
+}
 
-func (splitCodec) Append(dst []byte, s Split) ([]byte, error) { return appendSplit(dst, s), nil }
+func (splitCodec) Append(dst []byte, s Split) ([]byte, error) {
+	return appendTableParts(appendSplit(dst, s), s), nil
+}
 
 func (splitCodec) Decode(src []byte) (Split, error) {
 	in := &varint.Reader{Rest: src}
 	s := readSplit(in)
+	if len(in.Rest) > 0 {
+		s.table = readTablePart(in)
+	}
 	if err := in.End(); err != nil {
 		return Split{}, fmt.Errorf("kafka split: %w", err)
 	}
 	return s, nil
 }
 
-type enumerationCodec struct{}
+type enumerationCodec struct{ table bool }
 
-func (enumerationCodec) Format() codec.Format {
-	return codec.Format{ID: "weir.kafka.enumeration", Version: 1}
+func (c enumerationCodec) Format() codec.Format {
+	return codec.Format{ID: "weir.kafka.enumeration", Version: formatVersion(c.table)}
 }
 
 func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
@@ -122,7 +146,7 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 	for _, s := range e.Unassigned {
 		dst = appendSplit(dst, s)
 	}
-	return dst, nil
+	return appendTableParts(dst, e.Unassigned...), nil
 }
 
 func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
@@ -133,6 +157,11 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 	}
 	for range in.Count() {
 		e.Unassigned = append(e.Unassigned, readSplit(in))
+	}
+	if len(in.Rest) > 0 {
+		for i := range e.Unassigned {
+			e.Unassigned[i].table = readTablePart(in)
+		}
 	}
 	if err := in.End(); err != nil {
 		return Enumeration{}, fmt.Errorf("kafka enumerator: %w", err)

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // gaps returns the partitions that begin at a time, and may have lost records after that time. A broker does not keep
@@ -36,9 +34,11 @@ func (d discoverer) truncated(ctx context.Context, splits []Split) (names []stri
 			continue
 		}
 		if _, known := compacted[s.Topic]; !known {
-			if compacted[s.Topic], err = d.isOnlyCompacted(ctx, s.Topic); err != nil {
+			policy, err := cleanupPolicyOf(ctx, d.adm, s.Topic)
+			if err != nil {
 				return nil, err
 			}
+			compacted[s.Topic] = policy.onlyCompacts
 		}
 		if !compacted[s.Topic] {
 			names = append(names, s.partition().String())
@@ -72,16 +72,6 @@ func (r resolver) startingInThePast(ctx context.Context, pos Position, splits []
 		})
 	}
 	return splits, nil
-}
-
-// isOnlyCompacted reports whether a topic is known to delete only records that later records have replaced.
-func (d discoverer) isOnlyCompacted(ctx context.Context, topic string) (bool, error) {
-	settings, err := topicSettings(ctx, d.adm, topic)
-	if err != nil && (kerr.IsRetriable(err) || ctx.Err() != nil) {
-		return false, fmt.Errorf("read the cleanup.policy of topic %s: %w", topic, err)
-	}
-	// After any other error, such as a missing permission, the policy is unknown.
-	return settings["cleanup.policy"] == "compact", nil
 }
 
 // checkGaps refuses a start time that may leave a gap, unless the source accepts missing offsets.

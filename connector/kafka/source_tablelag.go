@@ -3,81 +3,156 @@ package kafka
 import (
 	"context"
 	"fmt"
-	"math"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/weirstream/weir/internal/base/health"
 )
 
-const (
-	// lagInterval is the time between two samples of a partition's end.
-	lagInterval = 20 * time.Second
-	// minLag is the lag up to which a reader is current, as far as the samples show.
-	minLag = 3 * lagInterval
-	// neverCompacted is the tombstone retention of a topic without compaction.
-	neverCompacted = math.MaxInt64
+// This file finds out whether a running table has been behind for so long that it may have missed a tombstone.
 
-	uncheckedTombstones = "the source cannot check whether the table has missed deletions; allow DescribeConfigs on the topic"
+// Up to these lags a table counts as current, whatever the retention is. A shorter lag may stem from the rounds of the
+// probe, or from a load.
+const (
+	minRunningLag = 5 * time.Second
+	minLoadLag    = time.Minute
 )
 
-// tombstoneRetention returns the milliseconds for which compaction keeps the tombstones of a topic.
-func tombstoneRetention(ctx context.Context, adm *kadm.Client, topic string) (int64, error) {
-	settings, err := topicSettings(ctx, adm, topic)
-	if err != nil || !strings.Contains(settings["cleanup.policy"], "compact") {
-		return neverCompacted, err
-	}
-	retention, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("delete.retention.ms: %w", err)
-	}
-	return retention, nil
-}
-
-// endSample is the readable end of a partition at a time.
+// endSample is the high watermark of a partition at a time. Its offset may be unknownOffset.
 type endSample struct {
 	offset int64
 	at     time.Time
 }
 
-// sampleLag returns how long a record may have waited for the reader, or 0 if no sample is due. It uses
-// no timestamps of records, because those of an initial load can have any age.
-func (pr *progress) sampleLag(now time.Time) (lag time.Duration) {
-	if pr.readable == unknownOffset || now.Sub(pr.samples[len(pr.samples)-1].at) < lagInterval {
-		return 0
+// lastEnd returns the newest sample of a partition.
+func (p *probe) lastEnd(part partition) endSample {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if pr := p.partitions[part]; pr != nil && !pr.endAt.IsZero() {
+		return endSample{pr.end, pr.endAt}
 	}
-	if reached := pr.samples[0]; pr.readable > reached.offset { // The reader may have caught up since an outage.
-		lag = now.Sub(reached.at)
-	}
-	pr.samples = append(pr.samples, endSample{pr.readable, now})
-	for len(pr.samples) > 1 && pr.samples[1].offset <= max(pr.Next, pr.emptyTo) {
-		pr.samples = pr.samples[1:]
-	}
-	return lag
+	return endSample{offset: unknownOffset}
 }
 
-// checkTableLag warns if a table is so far behind that compaction may have removed unread tombstones.
-func (p *probe) checkTableLag(ctx context.Context, now time.Time) {
-	lags := map[string]time.Duration{}
+// initialEnd returns the end of a partition's load, or unknownOffset.
+func (p *probe) initialEnd(part partition) int64 {
 	p.mu.Lock()
-	for _, pr := range p.partitions {
-		if lag := pr.sampleLag(now); lag > minLag {
-			lags[pr.Topic] = max(lags[pr.Topic], lag)
+	defer p.mu.Unlock()
+	if end, ok := p.initialEnds[part]; ok {
+		return end
+	}
+	return unknownOffset
+}
+
+// readableOf returns the offset up to which a partition may be read, or unknownOffset.
+func (p *probe) readableOf(part partition) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if pr := p.partitions[part]; pr != nil {
+		return pr.readable
+	}
+	return unknownOffset
+}
+
+// advance moves the tableSplit of a partition as far as that needs no request. It returns the offset up to which the
+// partition is read. It uses no timestamps of records, because those of an initial load can have any age.
+func (t *tableReader) advance(p *tablePartition, now time.Time) (passed int64) {
+	passed = t.probe.passed(p.Split)
+	least := minLoadLag
+	if p.wasCurrent {
+		least = minRunningLag
+	}
+	if lag := now.UnixMilli() - p.table.currentAt; !p.doubtful && lag <= max(t.policies[p.Topic].retention, least.Milliseconds()) {
+		p.table.checkedTo = passed
+	}
+	if p.doubtful || p.table.checkedTo < passed {
+		return passed
+	}
+	if p.goal.offset == unknownOffset && !p.wasCurrent {
+		p.goal.offset = t.probe.initialEnd(p.partition())
+	}
+	if p.reach(p.goal, passed) || p.wasCurrent && p.goal.offset == unknownOffset {
+		p.goal = t.probe.lastEnd(p.partition())
+		p.reach(p.goal, passed)
+	}
+	return passed
+}
+
+// reach notes that the partition was current at the time of a sample, if it has passed its end.
+func (p *tablePartition) reach(end endSample, passed int64) bool {
+	if end.offset == unknownOffset || passed < end.offset {
+		return false
+	}
+	p.table.currentAt, p.wasCurrent = max(p.table.currentAt, end.at.UnixMilli()), true
+	return true
+}
+
+// lateRange is a range of offsets that the table has read later than the retention allows.
+type lateRange struct {
+	of       *tablePartition
+	from, to int64
+	policy   cleanupPolicy
+}
+
+// check runs in each round of the probe.
+func (t *tableReader) check(ctx context.Context, now time.Time) {
+	for topic, ranges := range t.lateRanges(ctx, now) {
+		readers, err := locatePartitions(ctx, &t.probe.config.Config, t.probe.client, topic, func(number int32) bool { return ranges[number].of != nil })
+		if err != nil {
+			continue // The probe reports an outage, and its next round tries again.
+		}
+		for _, reader := range readers {
+			late := ranges[reader.split.Partition]
+			if lacks, err := reader.lacksOldOffset(ctx, late.policy, late.from, late.to, now); err == nil {
+				t.settle(ctx, late, lacks)
+			}
 		}
 	}
-	p.mu.Unlock()
-	bounded, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	for topic, lag := range lags {
-		switch retention, err := tombstoneRetention(bounded, kadm.NewClient(p.client), topic); {
-		case ctx.Err() != nil:
-		case err != nil:
-			health.WarnOnce(ctx, fmt.Sprintf("%s %s: %v", uncheckedTombstones, topic, err))
-		case lag.Milliseconds() > retention:
-			health.WarnOnce(ctx, "the table lags behind topic "+topic+" by more than delete.retention.ms, so it may keep deleted rows; "+
-				"raise that setting or the parallelism, empty the destination and start with --fresh")
+}
+
+// lateRanges advances all partitions. It returns the ranges that need a scan, by topic and partition.
+func (t *tableReader) lateRanges(ctx context.Context, now time.Time) map[string]map[int32]lateRange {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	ranges := map[string]map[int32]lateRange{}
+	for _, p := range t.partitions {
+		passed, policy := t.advance(p, now), t.policies[p.Topic]
+		if now.UnixMilli()-p.table.currentAt > minLoadLag.Milliseconds() {
+			policy.warnIfUnknown(ctx, p.Topic)
 		}
+		if p.table.reload != noReload {
+			t.wake() // The probe may have found that the rest has no records.
+		}
+		if p.doubtful || p.table.checkedTo >= passed {
+			continue
+		}
+		if ranges[p.Topic] == nil {
+			ranges[p.Topic] = map[int32]lateRange{}
+		}
+		ranges[p.Topic][p.Partition] = lateRange{of: p, from: p.table.checkedTo, to: passed, policy: policy}
 	}
+	return ranges
+}
+
+// settle applies the result of a scan.
+func (t *tableReader) settle(ctx context.Context, late lateRange, lacks bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := late.of
+	if !lacks {
+		p.table.checkedTo = max(p.table.checkedTo, late.to)
+		// A table that keeps up has always read further offsets when the next round begins.
+		if p.reach(p.goal, late.to) || p.wasCurrent && p.goal.offset == unknownOffset {
+			p.goal = t.probe.lastEnd(p.partition())
+		}
+		return
+	}
+	p.doubtful = true
+	if !p.wasCurrent { // A reload would take as long as this load, and so would restart the job forever.
+		health.WarnOnce(ctx, "the table lags behind topic "+p.Topic+" by more than delete.retention.ms, so it may keep deleted rows until the next start; "+
+			"raise that setting or the parallelism")
+		return
+	}
+	t.failure = fmt.Errorf("kafka source: the table has lagged behind %s by more than delete.retention.ms, and compaction may have removed unread tombstones; "+
+		"a restart reloads it", p.partition())
+	t.wake()
 }

@@ -3,38 +3,60 @@
 package kafka
 
 import (
-	"log/slog"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
-func TestTableThatLagsBeyondTheTombstoneRetentionWarns(t *testing.T) {
+func TestRunningTableRestartsOnlyIfItMayHaveMissedATombstone(t *testing.T) {
 	parallel(t)
-	c := newCluster(t)
-	topic := c.topic(1) + "-compacted"
-	if _, err := c.adm.CreateTopic(c.deadline(), 1, 1, map[string]*string{"cleanup.policy": new("compact"), "delete.retention.ms": new("3600000")}, topic); err != nil {
-		t.Fatal(err)
-	}
-	// The times are minutes, and rate is the number of records per minute.
 	for name, s := range map[string]struct {
-		step, lag, rate int64
-		warns           bool
+		lag                       time.Duration
+		compacts, loads, doubtful bool
 	}{
-		"short lag": {5, 45, 1, false}, "long lag": {5, 65, 1, true}, "outage": {70, 0, 1, true}, "quiet topic": {70, 0, 0, false},
+		"short lag":                {lag: 50 * time.Minute, compacts: true},
+		"no compaction":            {lag: 2 * time.Hour},
+		"long lag with compaction": {lag: 2 * time.Hour, compacts: true, doubtful: true},
+		"long load":                {lag: 2 * time.Hour, compacts: true, loads: true, doubtful: true},
 	} {
-		var log strings.Builder
-		ctx := health.NewContext(c.deadline(), health.NewMonitor(slog.New(slog.NewTextHandler(&log, nil))))
-		p, began := newProbed(c, topic), time.Now()
-		for now := int64(0); now < 200; now += s.step {
-			p.fetched(p.split.partition(), now*s.rate)
-			p.moved(p.split.partition(), max(0, now-s.lag)*s.rate)
-			p.checkTableLag(ctx, began.Add(time.Duration(now)*time.Minute))
-		}
-		if strings.Contains(log.String(), "may keep deleted rows") != s.warns {
-			t.Errorf("%s: want a warning: %t, got %q", name, s.warns, &log)
-		}
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			topic := c.topicWith("cleanup.policy=compact")
+			for range 3 {
+				c.record(&kgo.Record{Topic: topic, Key: []byte("key"), Value: []byte("row")})
+			}
+			p := newProbed(c, topic)
+			id := p.split.SplitID()
+			table := newTableReader(p.probe, func() {})
+			table.notePolicies(map[string]cleanupPolicy{topic: {onlyCompacts: true, retention: time.Hour.Milliseconds()}})
+			p.split.table.currentAt = unread
+			table.add(p.split)
+			end := int64(0)
+			if s.loads {
+				end = 3
+			}
+			p.noteEnds(map[partition]int64{p.split.partition(): end})
+			table.check(c.deadline(), time.Now())
+
+			if s.compacts {
+				c.fake.Compact()
+			}
+			table.moved(id, 3)
+			table.check(c.deadline(), time.Now().Add(s.lag))
+			if _, err := table.afterPoll(connector.Nothing); s.doubtful && !s.loads {
+				expect.Error(t, err, "delete.retention.ms", "a restart reloads it")
+			} else {
+				expect.NoError(t, err)
+			}
+			stored := []Split{p.split}
+			table.complete(stored)
+			if needsScan := stored[0].table.checkedTo < 3; needsScan != s.doubtful {
+				t.Errorf("a snapshot has %+v", stored[0].table)
+			}
+		})
 	}
 }

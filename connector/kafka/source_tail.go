@@ -100,7 +100,7 @@ func (t tail) Reached(end any) bool {
 	goal := u.goals[t.reader]
 	isBehind := func(id string) bool {
 		s := t.positions[id]
-		return s != nil && t.probe.passed(*s) < u.offsets[s.partition()]
+		return s != nil && (t.probe.passed(*s) < u.offsets[s.partition()] || t.table.isReloading())
 	}
 	if goal.NeedsPass(len(t.positions), t.assignments, isBehind) {
 		for id, s := range t.positions {

@@ -15,8 +15,11 @@ import (
 // TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
 // its key, and a tombstone or the null of JSON deletes it. A record without a key, a JSON or Avro key with a
 // column that K lacks, and a row with Debezium's placeholder for an unavailable value are undecodable.
-// All records of a key must be in one partition. The options are those of [Source], except for the two
-// about tombstones, and [UnavailableValue].
+// The options are those of [Source], except for the two about tombstones, and [UnavailableValue].
+//
+// If a key has records in several partitions, as after the topic has grown, the later timestamp wins. The source reads
+// the topic again if compaction may have removed unread tombstones, and if V has gained a field. See "Kafka topics" in
+// docs/reference/tables.md.
 //
 // The source also reads the rows of Debezium's ExtractNewRecordState. A row whose __deleted is true is a
 // deletion, unless V has a field for that member. JSON with a schema is read as by [DebeziumSource], if

@@ -58,6 +58,9 @@ func (r *typedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error
 	if n := len(out.Vals) - before; n > 0 {
 		r.core.probe.emitted(out.SplitID(), n)
 	}
+	if r.core.table != nil && err == nil {
+		return r.core.table.afterPoll(status)
+	}
 	return status, err
 }
 

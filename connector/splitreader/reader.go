@@ -45,7 +45,7 @@ func positionHooks[S Split[S]](c *core) hooks {
 	}}
 	p.moved = map[string]bool{}
 	if observer, ok := c.ctx.(emitted.Context); ok {
-		p.observe = observer.Moved
+		p.observe, p.emitting = observer.Moved, observer.Emitting
 	}
 	p.last.position = p.last.describe
 	return hooks{
@@ -62,7 +62,9 @@ type positions struct {
 	advance func(state any, position, epoch int64)
 	// observe is emitted.Context.Moved, or nil.
 	observe func(split string, position int64)
-	last    polled
+	// emitting is emitted.Context.Emitting.
+	emitting func(split string, ends []int64)
+	last     polled
 	// moved has the ids of the unfinished splits that this reader has advanced to a position other than 0.
 	moved map[string]bool
 }
@@ -109,6 +111,9 @@ func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err
 		l.epoch = b.Epoch
 		l.name = b.Position
 		out.SetPositions(l.position)
+		if p.emitting != nil {
+			p.emitting(b.Split, l.ends)
+		}
 	}
 	switch {
 	case to == from:

@@ -74,6 +74,8 @@ type ForReader struct {
 	LegacyKeys bool
 	// RecordNames is nil in any other context.
 	RecordNames *RecordNames
+	// Rows is nil unless the reader belongs to table.From.
+	Rows *RowBatch
 	// Track replaces the Tail of the reader's subtask, until untrack is called. It does nothing unless the reader's
 	// records reach a served table.
 	Track func(Tail) (untrack func())
@@ -104,6 +106,11 @@ type ForEnumerator struct {
 	DiscardLabel string
 	// Reload names the tables whose rows the source must all deliver again before it is loaded.
 	Reload []string
+	// ReloadNeed is empty if the tables of Reload can keep their rows where the source cannot deliver them. Otherwise
+	// it is a clause that says what the rows lack.
+	ReloadNeed string
+	// ReloadsTables is true if the source feeds a table that accepts a reload.
+	ReloadsTables bool
 	// FormerLineages has the last attempt of each other lineage that has used the job's directory.
 	FormerLineages map[string]int64
 	// Fresh is true if this attempt has applied --fresh.

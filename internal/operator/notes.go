@@ -108,25 +108,8 @@ func (f *Factory) Warnings() (warnings []string) {
 // RestoreNotes implements stage.RestoreNoter.
 func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 	for _, field := range f.states.all() {
-		stored, ok := storedState(op, field.Name)
-		if !ok {
-			continue
-		}
-		conv, err := field.Conversion(stored)
-		if err != nil {
-			continue // CheckRestore reports the error.
-		}
 		evolution := f.evolutionOf(field)
-		same := entry.SameFormat(stored.Format, field.Format)
-		ofField := schema.AppendJSONNotes(conv.Notes, schema.JSONChange{
-			From:   stored.Format.ID,
-			To:     field.Format.ID,
-			Form:   schema.FormOf(field.Format.Schema),
-			Same:   same,
-			Stored: op.JSONMembers[field.Name],
-			Type:   field.Type,
-		})
-		for _, n := range ofField {
+		for _, n := range conversionNotes(op, field) {
 			builtIn := evolution != nil || field.Kind == entry.Aggregating
 			if n.Kind == change.Incomplete || (n.Kind == change.NewField && builtIn) {
 				n = change.Incomplete.Notef("%s; %s", n.Text, completeness(evolution, op.Subtasks, n.Delay))
@@ -135,6 +118,34 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 		}
 	}
 	return all
+}
+
+// NewFields implements stage.RestoreNoter.
+func (f *Factory) NewFields(op *snapshot.Operator) (notes []change.Note) {
+	for _, field := range f.states.all() {
+		notes = append(notes, conversionNotes(op, field)...)
+	}
+	return slices.DeleteFunc(notes, func(n change.Note) bool { return n.Kind != change.NewField && n.Kind != change.Renamed })
+}
+
+// conversionNotes describes how the stored values of one state are converted.
+func conversionNotes(op *snapshot.Operator, field *entry.Field) []change.Note {
+	stored, ok := storedState(op, field.Name)
+	if !ok {
+		return nil
+	}
+	conv, err := field.Conversion(stored)
+	if err != nil {
+		return nil // CheckRestore reports the error.
+	}
+	return schema.AppendJSONNotes(conv.Notes, schema.JSONChange{
+		From:   stored.Format.ID,
+		To:     field.Format.ID,
+		Form:   schema.FormOf(field.Format.Schema),
+		Same:   entry.SameFormat(stored.Format, field.Format),
+		Stored: op.JSONMembers[field.Name],
+		Type:   field.Type,
+	})
 }
 
 // NewBroadcastStates implements stage.RestoreNoter.

@@ -101,6 +101,8 @@ transaction.state.log.num.partitions=4
 transaction.abort.timed.out.transaction.cleanup.interval.ms=500
 transaction.state.log.replication.factor=$replicas
 transaction.state.log.min.isr=$insync
+# Tests wait for compaction, and the default of 15 s would take most of their time.
+log.cleaner.backoff.ms=100
 group.initial.rebalance.delay.ms=0
 broker.session.timeout.ms=4000
 broker.heartbeat.interval.ms=1000

@@ -10,4 +10,6 @@ type Context struct {
 	connector.ReaderContext
 	// Moved is called within Poll, after each call of a split's method At, with the position of that call.
 	Moved func(split string, position int64)
+	// Emitting is called within Poll, with the Ends of the records that it emits. It may be nil.
+	Emitting func(split string, ends []int64)
 }

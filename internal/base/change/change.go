@@ -47,6 +47,8 @@ type Note struct {
 	Text string
 	// Delay postpones the time from which an Incomplete note promises complete results, in milliseconds.
 	Delay int64
+	// HasDefault is true for a NewField whose declaration gives the stored values a default.
+	HasDefault bool
 }
 
 // Notef returns a note of the kind k.
@@ -78,7 +80,8 @@ func FailsStrictCheck(note string) bool {
 // Prefixed returns copies of the notes whose texts begin with prefix.
 func Prefixed(prefix string, notes []Note) (out []Note) {
 	for _, n := range notes {
-		out = append(out, Note{n.Kind, prefix + n.Text, n.Delay})
+		n.Text = prefix + n.Text
+		out = append(out, n)
 	}
 	return out
 }

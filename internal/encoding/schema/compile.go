@@ -312,7 +312,9 @@ func (c *compiler) field(w *Node, f *Field, from source, path string, fresh []by
 		c.mismatch = append(c.mismatch, fmt.Sprintf("field %s: invalid default: %v", at, err))
 		return nil
 	}
-	c.notes = append(c.notes, change.NewField.Notef("field %s is new", at))
+	note := change.NewField.Notef("field %s is new", at)
+	note.HasDefault = f.preset != nil
+	c.notes = append(c.notes, note)
 	c.changed = append(c.changed, at)
 	c.adds = true
 	return func(dst, _ []byte) ([]byte, []byte, error) { return append(dst, preset...), nil, nil }

@@ -75,7 +75,7 @@ type Node struct {
 	Rows Rows
 	// Storage describes the rows of an operator with StoredRows.
 	Storage RowStorage
-	// ReloadsTables is true for the source of an operator with RowStorage.Reloadable.
+	// ReloadsTables is true for the source of an operator with RowStorage.Reloadable or RowStorage.Replayable.
 	ReloadsTables bool
 	// Version is the argument of table.Version, or nil. The parts of one call share the pointer.
 	Version *int

@@ -32,6 +32,9 @@ type RowStorage struct {
 	// Reloadable is empty unless the operator has one source, which can deliver all rows again as a part of its
 	// initial load. It is the name of the table in jobcontext.Values.Reload.
 	Reloadable string
+	// Replayable is true if the operator has one source, which may be able to repeat its records. Only a new field makes
+	// a restore ask for that, because the source cannot see the stored fields.
+	Replayable bool
 }
 
 // TableInputs returns the nearest operators with state whose rows the node stores.

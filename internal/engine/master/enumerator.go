@@ -54,7 +54,9 @@ type enumerator struct {
 	input       string
 	sourceStart jobcontext.SourceStart
 	load        jobcontext.Load
-	reload      []string
+	reload      worker.Reload
+	// reloadsTables is jobcontext.Values.ReloadsTables.
+	reloadsTables bool
 
 	// running is true while run executes. awaited counts the calls for which a
 	// barrier is waiting.
@@ -142,7 +144,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		v.Load = e.load
 		v.FeedsEventTime = e.feedsEventTime
 		v.DiscardLabel = e.discardLabel
-		v.Reload = e.reload
+		v.Reload, v.ReloadNeed, v.ReloadsTables = e.reload.Tables, e.reload.Need, e.reloadsTables
 		v.StartTime = e.startTime
 		v.StartPosition = &e.startPosition
 		v.Lineage = e.attempt.Lineage

@@ -133,6 +133,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID].input = n.Input().DescribeInput()
 			m.enumerators[n.ID].sourceStart = m.sourceStart(n, sources[n.ID])
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
+			m.enumerators[n.ID].reloadsTables = n.ReloadsTables
 			m.enumerators[n.ID].attempt = m.attempt
 			m.enumerators[n.ID].feedsEventTime = awaited[n]
 			m.enumerators[n.ID].discardLabel = m.cfg.Graph.DiscardLabel

@@ -171,7 +171,7 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 		c, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter)
 		switch {
 		case !ok:
-		case r.Table(n.ID).Recomputed:
+		case r.Table(n.ID).Recomputed, r.Table(n.ID).Replayed && r.Operator(n.ID) != nil:
 			notes = append(notes, withoutIncomplete(operatorNotes(r, n, c))...)
 		case r.Operator(n.ID) != nil:
 			notes = append(notes, operatorNotes(r, n, c)...)

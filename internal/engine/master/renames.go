@@ -36,7 +36,7 @@ func operatorNotes(r *worker.Restored, n *graph.Node, noter stage.RestoreNoter) 
 		r.NoteProvisional() // Whether a table is computed again can differ between checkpoints.
 	}
 	// The source of a table that can be reloaded does so for each new field that reads a column.
-	if r.Table(n.ID).Recomputed || n.Storage.Reloadable != "" {
+	if r.Table(n.ID).Recomputed || r.Table(n.ID).Reloads || n.Storage.Reloadable != "" {
 		return slices.DeleteFunc(notes, isRename)
 	}
 	return notes

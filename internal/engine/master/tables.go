@@ -43,6 +43,8 @@ func tableNotes(r *worker.Restored, g *graph.Graph) (notes []change.Note) {
 func tableReason(r *worker.Restored, n *graph.Node) change.Note {
 	op, v := r.Operator(n.ID), r.Table(n.ID)
 	switch {
+	case v.Reloads && n.Storage.Replayable:
+		return change.Info.Notef("are reloaded if the source still has them (%s); table sinks and live reads wait for that", v.Loss.Cause)
 	case v.Reloads:
 		return change.Info.Notef("are reloaded from the database, because the stored rows may not be whole (%s); table sinks and live reads wait for that", v.Loss.Cause)
 	case v.RepeatsOffsets:

@@ -21,6 +21,8 @@ type RestoreChecker interface {
 // CheckRestore accepts it.
 type RestoreNoter interface {
 	RestoreNotes(op *snapshot.Operator) []change.Note
+	// NewFields returns the notes about the fields that the stored values lack, also those that may be renamed.
+	NewFields(op *snapshot.Operator) []change.Note
 	// Completeness states which results do not depend on the records that these subtasks have received.
 	Completeness(stored []snapshot.Subtask) string
 	// NewBroadcastStates returns the names of the declared broadcast states that op lacks. op may be nil.

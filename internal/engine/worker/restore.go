@@ -49,7 +49,7 @@ type Restored struct {
 	// tables has a step for each operator of the job.
 	tables map[string]*tableStep
 	// reloads holds the result of Reloads for each source.
-	reloads map[*graph.Node][]string
+	reloads map[string]Reload
 	// decimalForm is the result of DecimalForm.
 	decimalForm string
 	time        restoredTime
@@ -122,8 +122,8 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		}
 	}
 	r.planEventTime(g)
-	r.planTables(g)
 	r.JSONForm = g.JSONFormAfter(m)
+	r.planTables(g)
 	r.decimalForm = r.findDecimalForm(g)
 	return r, errors.Join(append(errs, r.matchTables(g))...)
 }
@@ -149,10 +149,13 @@ func (r *Restored) Operator(id string) *snapshot.Operator {
 	return r.ops[id]
 }
 
-// Loaded reports whether all subtasks of a source had emitted the initial load.
+// Loaded reports whether all subtasks of a source had emitted the initial load, and need not repeat it.
 func (r *Restored) Loaded(source string) bool {
 	op := r.Operator(source)
-	return op != nil && len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Loaded })
+	if op == nil || len(r.reloads[source].Tables) > 0 {
+		return false
+	}
+	return len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Loaded })
 }
 
 // Dropped returns human-readable names of the operators and states that

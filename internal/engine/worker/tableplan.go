@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -22,6 +23,8 @@ type TableVerdict struct {
 	Recomputed bool
 	// Reloads is as in stage.TablePlan.
 	Reloads bool
+	// Replayed is true if the operator or a table before it is reloaded for a new field.
+	Replayed bool
 	// Loss is that of the operator's own stored rows.
 	Loss snapshot.RowLoss
 	// RepeatsOffsets is true if the operator repeats source rows whose times have only their offsets.
@@ -41,6 +44,8 @@ type tableStep struct {
 	isNew, otherVersion bool
 	// unfinished is true if the snapshot has this or an earlier operator as pending.
 	unfinished bool
+	// reloadNeed is Reload.Need.
+	reloadNeed string
 	// repeats is stage.Restore.RepeatRows.
 	repeats bool
 	// forgets is true if neither the operator nor those after it need deletions of the old results of its inputs.
@@ -50,9 +55,10 @@ type tableStep struct {
 
 // planTables sets r.tables. The nodes of a graph follow their inputs.
 func (r *Restored) planTables(g *graph.Graph) {
-	r.tables, r.reloads = map[string]*tableStep{}, map[*graph.Node][]string{}
+	r.tables, r.reloads = map[string]*tableStep{}, map[string]Reload{}
 	for _, n := range g.Nodes {
 		r.tables[n.ID] = r.newTableStep(n)
+		r.tables[n.ID].planReplay(r.newFields(n))
 		r.tables[n.ID].judge(r.ops[n.ID])
 	}
 	for _, n := range slices.Backward(g.Nodes) {
@@ -65,7 +71,8 @@ func (r *Restored) planTables(g *graph.Graph) {
 			source := &r.tables[n.Sources()[0].ID].plan
 			source.Repeating, source.AwaitsReload = true, true
 			for _, s := range n.Sources() {
-				r.reloads[s] = append(r.reloads[s], n.Storage.Reloadable)
+				names := append(r.reloads[s.ID].Tables, cmp.Or(n.Storage.Reloadable, n.ID))
+				r.reloads[s.ID] = Reload{Tables: names, Need: r.tables[n.ID].reloadNeed}
 			}
 		}
 	}
@@ -125,10 +132,29 @@ func lacksZones(n *graph.Node, op *snapshot.Operator) bool {
 	return op != nil && op.Table == nil && n.Storage.HasTime && n.BeginsTable() && n.Storage.Reloadable == ""
 }
 
+// planReplay reloads a replayable table whose rows have gained fields, or whose reload for them has not ended.
+func (s *tableStep) planReplay(newFields []change.Note) {
+	s.Loss = s.plan.Stored.Loss
+	s.Replayed = slices.ContainsFunc(s.inputs, func(in *tableStep) bool { return in.Replayed })
+	isDue := len(newFields) > 0 || s.plan.Stored.Pending
+	if !s.node.Storage.Replayable || !isDue {
+		return
+	}
+	s.Reloads, s.Replayed = true, true
+	// The tables after this one are computed as from whole rows, so rows that are not whole cannot stay either.
+	s.reloadNeed = s.Loss.Cause
+	for _, note := range slices.Backward(newFields) {
+		s.Loss.Cause = note.Text
+		if !note.HasDefault {
+			s.reloadNeed = note.Text
+		}
+	}
+}
+
 // judge decides whether the operator is computed again, once that is known of its inputs.
 func (s *tableStep) judge(op *snapshot.Operator) {
 	n, pending := s.node, s.plan.Stored.Pending
-	s.Loss, s.unfinished = s.plan.Stored.Loss, pending
+	s.unfinished = pending
 	for _, in := range s.inputs {
 		s.Lossy, s.unfinished = cmp.Or(s.Lossy, in.Lossy), s.unfinished || in.unfinished
 	}
@@ -136,7 +162,7 @@ func (s *tableStep) judge(op *snapshot.Operator) {
 		if pending {
 			s.Loss.Cause = "an earlier reload has not ended"
 		}
-		if s.Loss.Cause != "" && n.Storage.Reloadable == "" {
+		if s.Loss.Cause != "" && n.Storage.Reloadable == "" && !s.Reloads {
 			s.Lossy = n
 		}
 	}
@@ -163,8 +189,9 @@ func (s *tableStep) needsRows() bool {
 func (s *tableStep) serveConsumers() {
 	s.repeats = s.Recomputed || slices.ContainsFunc(s.consumers, (*tableStep).needsRows)
 	if s.node.Storage.Reloadable != "" && s.Loss.Cause != "" && (s.repeats || s.unfinished) {
-		s.Reloads, s.repeats = true, false
+		s.Reloads = true
 	}
+	s.repeats = s.repeats && !s.Reloads
 }
 
 // completePlan sets s.plan, once the inputs have theirs.

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/tableinputs"
 )
 
@@ -24,12 +26,33 @@ func (r *Restored) RepeatsRows() bool {
 	return r != nil && slices.ContainsFunc(slices.Collect(maps.Keys(r.tables)), r.repeats)
 }
 
-// Reloads returns the names of the tables that a source must deliver again. r may be nil.
-func (r *Restored) Reloads(source *graph.Node) (tables []string) {
+// Reload is what a source must deliver again.
+type Reload struct {
+	// Tables is jobcontext.Values.Reload, and Need is jobcontext.Values.ReloadNeed.
+	Tables []string
+	Need   string
+}
+
+// Reloads returns what a source must deliver again. r may be nil.
+func (r *Restored) Reloads(source *graph.Node) Reload {
 	if r == nil {
+		return Reload{}
+	}
+	return r.reloads[source.ID]
+}
+
+// newFields returns the notes about the fields that the stored rows of a replayable table lack.
+func (r *Restored) newFields(n *graph.Node) (notes []change.Note) {
+	if !n.Storage.Replayable || r.isNew(n) {
 		return nil
 	}
-	return r.reloads[source]
+	if noter, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter); ok {
+		_ = Guard(func() error { // The check of the restore meets the same panic, and reports it.
+			notes = noter.NewFields(r.ops[n.ID])
+			return nil
+		})
+	}
+	return notes
 }
 
 // isNew reports whether the snapshot lacks the state of an operator.

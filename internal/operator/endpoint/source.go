@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"fmt"
 	"log/slog"
 	"os"
 	"time"
@@ -84,6 +83,9 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	o.host = newConnectorContext(c)
 	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { //nolint:fatcontext // Open runs once.
 		v.DeclareQueue, v.AwaitBatch = o.declareQueue, o.hold.awaitBatch
+		if o.factory.emitsRows {
+			v.Rows = new(jobcontext.RowBatch)
+		}
 	})
 	r, err := o.factory.newReader(readerContext{o.host}, limit)
 	if err != nil {
@@ -228,7 +230,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 		return st, forward, nil
 	}
 	if len(*o.reader.times) != n {
-		return st, false, o.Fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(*o.reader.times)))
+		return st, false, o.Fail(errTimestamps(n, len(*o.reader.times)))
 	}
 	o.cost.Observe(o.Context.Pacer, n, end-begin)
 	if err := o.assignTimes(); err != nil || o.rest.Len() == 0 {

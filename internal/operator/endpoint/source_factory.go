@@ -24,6 +24,8 @@ type Source struct {
 	// strategy is a strategy for the records; see watermark.Strategy.
 	strategy  watermark.Strategy[erased.Opaque]
 	newReader func(c connector.ReaderContext, limit int) (*reader, error)
+	// emitsRows is true for the result of NewRowSource.
+	emitsRows bool
 }
 
 // reader is a connector.Reader and its connector.Output without the type of the records.
@@ -83,13 +85,29 @@ func (s *Source) Describe(n *graph.Node) error {
 	return s.strategy.Err()
 }
 
+// ReplaysRows reports whether the readers describe their upserts with a jobcontext.RowBatch. It goes by the codec of the
+// splits, which a source that wraps another source passes on.
+func (s *Source) ReplaysRows() bool {
+	c, ok := s.splitCodec().(interface{ ReplaysRows() bool })
+	return ok && c.ReplaysRows()
+}
+
 // decimals returns graph.Node.Decimals. It goes by the type of the records, because any source may wrap that of Kafka.
 func (s *Source) decimals() *graph.Decimals {
 	t := s.records.Reflect
-	if t.PkgPath() != reflect.TypeFor[connector.Status]().PkgPath() || !strings.HasPrefix(t.Name(), "Upsert[") {
+	isUpsert := t.PkgPath() == reflect.TypeFor[connector.Status]().PkgPath() && strings.HasPrefix(t.Name(), "Upsert[")
+	if !isUpsert && !s.emitsRows {
 		return nil
 	}
 	return &graph.Decimals{Fields: s.decimalFields}
+}
+
+// decimalFields is graph.Decimals.Fields.
+func (s *Source) decimalFields() []string {
+	if c, ok := s.splitCodec().(interface{ DecimalFields() []string }); ok {
+		return c.DecimalFields()
+	}
+	return nil
 }
 
 // NewOperator implements stage.Factory.

@@ -24,8 +24,8 @@ type splitSource interface {
 	NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error)
 	// Input is graph.Node.Input.
 	Input() ability.Input
-	// decimalFields is graph.Decimals.Fields.
-	decimalFields() []string
+	// splitCodec returns the codec of the splits, for its optional methods.
+	splitCodec() any
 	checkStored(op *snapshot.Operator) error
 	checkSplits(stored *codec.Format) error
 	// prepareSplits decodes splits. It returns their ids, and a function that adds them to a reader.
@@ -48,12 +48,7 @@ func (b *enumeration[S, E]) SplitFormat() codec.Format      { return b.src.Split
 
 func (b *enumeration[S, E]) Input() ability.Input { return ability.InputOf(b.src.EnumeratorCodec()) }
 
-func (b *enumeration[S, E]) decimalFields() []string {
-	if c, ok := b.src.SplitCodec().(interface{ DecimalFields() []string }); ok {
-		return c.DecimalFields()
-	}
-	return nil
-}
+func (b *enumeration[S, E]) splitCodec() any { return b.src.SplitCodec() }
 
 func (b *enumeration[S, E]) prepareSplits(r untypedReader, encoded [][]byte) (ids []string, add func() error, err error) {
 	var splits []S

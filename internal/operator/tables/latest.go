@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/state"
@@ -90,9 +89,7 @@ func (e Edit) appliesToAll() bool { return e.Kind == truncate || e.Kind == prune
 
 // FromEdits adds the operator of table.FromEdits. read returns the fields of a record.
 func FromEdits(c *declare.Call, t *Type, read func(record erased.Ref) Edit) *Table {
-	for i := range c.Inputs {
-		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e erased.Ref) bool { return read(e).appliesToAll() }}
-	}
+	broadcast(c, func(record erased.Ref) bool { return read(record).appliesToAll() })
 	stored, loss := rowOptions(c, t), trackLoss(c, c, "rows", t)
 	patches, _ := c.Take(patchesOption)
 	fields, _ := patches.([]Field)
@@ -105,7 +102,6 @@ type editOp struct {
 	latestOp
 	patcher
 	read       func(record erased.Ref) Edit
-	editKeys   func(*stage.Rows) error
 	generation state.Value[uint32]
 	// newest is the generation of the last Set. generations counts how often it has changed, from the first Set on.
 	newest      uint32
@@ -115,60 +111,19 @@ type editOp struct {
 func (o *editOp) bind(k *keyed) {
 	o.latestOp.bind(k)
 	o.generation = state.ValueIn[uint32](k.Registry, "generation")
-	o.editKeys = k.loop(o.edit)
-	k.In[0].Receive = o.receive
+	isForAll := func(record erased.Ref) bool { return o.read(record).appliesToAll() }
+	k.In[0].Receive = divider{k: k, isForAll: isForAll, all: o.editAll, keys: k.loop(o.edit)}.receive
 }
 
-// receive divides a batch at the edits that apply to all rows, because their keys may belong to another subtask.
-func (o *editOp) receive(rows *stage.Rows) error {
-	from := 0
-	for i := range rows.Len() {
-		e := o.read(rows.Val(i))
-		if !e.appliesToAll() {
-			continue
-		}
-		if err := o.editPart(rows, from, i); err != nil {
-			return err
-		}
-		if err := o.editAll(e); err != nil {
-			return err
-		}
-		from = i + 1
-	}
-	if from == 0 {
-		return o.editKeys(rows)
-	}
-	return o.editPart(rows, from, rows.Len())
-}
-
-// editPart applies the edits in [from, to) as a batch of their own.
-func (o *editOp) editPart(rows *stage.Rows, from, to int) error {
-	if from == to {
-		return nil
-	}
-	part := &stage.Rows{}
-	for i := from; i < to; i++ {
-		part.AddKeyed(rows, i)
-	}
-	o.k.Context.Current.Batch = part // A failure names its record by the index in this batch.
-	return o.editKeys(part)
-}
-
-func (o *editOp) editAll(e Edit) error {
+func (o *editOp) editAll(record erased.Ref) error {
+	e := o.read(record)
 	if e.Kind == prune && o.k.Context.Restore == nil && o.generations == 1 && e.Generation == o.newest {
 		return nil // The first load has nothing to prune.
 	}
-	err := o.k.EachKey(o.k.counted(func(key erased.Ref) error {
-		if generation, err := o.generation.Get(); err != nil || e.Kind == prune && generation == e.Generation {
-			return err
-		}
-		o.k.out.emit(change{key: key})
-		return cmp.Or(o.generation.Clear(), o.rows.set(erased.Ref{}))
-	}))
-	if err != nil {
-		return o.k.Fail(err)
-	}
-	return o.k.Main.Err()
+	return o.deleteAll(o.generation.Clear, func() (bool, error) {
+		generation, err := o.generation.Get()
+		return e.Kind == prune && generation == e.Generation, err
+	})
 }
 
 func (o *editOp) edit(key erased.Ref, _ uint32, record erased.Ref) (err error) {

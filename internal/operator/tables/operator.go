@@ -50,6 +50,9 @@ type keyed struct {
 	// isSource is true if the input is a stream. The stage then begins with the final watermark, so that a
 	// table holds back no event time whatever the watermarks of its input are.
 	isSource bool
+	// lacksReload is true until the end of a reload that the source may be unable to make. If the load ends first, the
+	// operator repeats its stored rows instead.
+	lacksReload bool
 	// pairs is used only by joins; see countPairs.
 	pairs operator.Pairs
 }

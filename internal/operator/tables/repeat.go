@@ -79,7 +79,7 @@ func (k *keyed) repeatRows() error {
 	if !k.owesRows {
 		return nil
 	}
-	if k.repeatRow == nil || k.Context.Table.Reloads {
+	if k.repeatRow == nil || k.Context.Table.Reloads && !k.lacksReload {
 		k.owesRows, k.deferring = false, false
 		return k.prune()
 	}

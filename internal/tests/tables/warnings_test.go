@@ -94,9 +94,6 @@ func TestWarningsAboutRemovedRecords(t *testing.T) {
 		for _, at := range times {
 			rows.put(&kgo.Record{Key: []byte(`{"id":1}`), Timestamp: at})
 		}
-		for offset, at := range times {
-			rows.wantWarning(keys, kafka.Timestamp(at), "may keep deleted rows", offset == 1 && policy == "compact")
-		}
 		rows.wantWarning(keys, kafka.Earliest(), "may lack rows", false)
 		_, err := rows.admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "rows", At: 1}}.Offsets())
 		expect.NoError(t, err)
@@ -111,8 +108,8 @@ func (w lineWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// runUntil runs a table job that calls onRow for each row, until the job logs the text.
-func (t topic) runUntil(text string, onRow func(), opts ...runner.Option) {
+// runUntil runs a table job until it logs the text.
+func (t topic) runUntil(text string, opts ...runner.Option) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -123,10 +120,7 @@ func (t topic) runUntil(text string, onRow func(), opts ...runner.Option) {
 	}), nil))
 	source := kafka.TableSource("rows", codec.JSON[int64](), codec.JSON[item](), kafka.Brokers(t.addr), kafka.DiscoverEvery(20*time.Millisecond))
 	err := runner.Run(ctx, "warn", func(j *stream.Job) {
-		table.To(table.Filter(table.From(j, "in", source), func(int64, item) bool {
-			onRow()
-			return true
-		}), "out", connector.Discard[upsert]())
+		table.To(table.From(j, "in", source), "out", connector.Discard[upsert]())
 	}, append(opts, runner.WithLogger(log))...)
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		t.Errorf("the job has not logged %q, and has ended with %v", text, err)
@@ -137,13 +131,8 @@ func TestWarningsOfARunningTable(t *testing.T) {
 	t.Parallel()
 	rows := newTopic(t, "compact")
 	rows.put(kgo.KeyStringRecord("1", "{}"))
-	rows.runUntil("takes no periodic checkpoints", func() {})
-	rows.runUntil("has new partitions", func() {
-		if _, err := rows.admin.CreatePartitions(t.Context(), 1, "rows"); err != nil {
-			t.Error(err)
-		}
-	})
+	rows.runUntil("takes no periodic checkpoints")
 	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())
-	rows.runUntil("takes no periodic checkpoints", func() {}, dir, runner.WithOption("execution.checkpointing.interval", "0"))
-	rows.runUntil("obsolete rows may stay", func() {}, dir, runner.WithFresh())
+	rows.runUntil("takes no periodic checkpoints", dir, runner.WithOption("execution.checkpointing.interval", "0"))
+	rows.runUntil("obsolete rows may stay", dir, runner.WithFresh())
 }
