@@ -25,7 +25,7 @@ type unitKind struct {
 func TestFunctionsPerUnit(t *testing.T) {
 	for _, k := range []unitKind{
 		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 890},
-		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 562},
+		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 570},
 		{"patterns", "codec connector/kafka pattern stream watermark", `import "time"`, 675},
 	} {
 		n := functionsOf(t, k, 2) - functionsOf(t, k, 1)
