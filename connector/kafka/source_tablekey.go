@@ -16,12 +16,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// keyDecoder decodes the primary keys of a table. A key type that lacks a column would merge rows.
+// keyDecoder decodes the primary keys of a table. A key type that lacks a column would merge rows. That
+// error is fatal, because no restart changes the type.
 type keyDecoder[K comparable] struct {
 	*partDecoder[K]
 	log *slog.Logger
@@ -83,7 +85,7 @@ func (d *keyDecoder[K]) checkRegistered(data []byte, key K) error {
 		return d.checkJSON(data[min(schemaIDSize(data[0]), len(data)):], key)
 	case d.avro != nil:
 		if column := d.avro.UnreadColumn(data); column != "" {
-			return fmt.Errorf("the key has the column %s, for which %T has no field; add a field with the tag avro:%[1]s", printable.Excerpt(column), key)
+			return connector.Fatal(fmt.Errorf("the key has the column %s, for which %T has no field; add a field with the tag avro:%[1]s", printable.Excerpt(column), key))
 		}
 	}
 	return nil
@@ -96,6 +98,9 @@ func (d *keyDecoder[K]) checkJSON(data []byte, key K) error {
 	matched, err := checkKeyColumns(data, key, d.needsColumn)
 	if matched {
 		d.columns = memberName.FindAll(bytes.Clone(data), -1)
+	}
+	if err != nil && !errors.Is(err, errNoKey) {
+		return connector.Fatal(err)
 	}
 	return err
 }

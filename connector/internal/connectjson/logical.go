@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
@@ -79,7 +80,7 @@ func refuse(err error) conversion { return func([]byte, []byte) ([]byte, error) 
 func (r *Reader) differingKey(column, cause, remedy string) conversion {
 	message := cause + ", and so differs from the same column in a row, on which a join finds no partner; " + remedy + ", and start with --fresh"
 	if !r.LegacyKeys {
-		return refuse(errors.New(message))
+		return refuse(connector.Fatal(errors.New(message)))
 	}
 	if r.isNew("key " + column) {
 		r.log.Warn(message, "column", printable.Head(column, 80))
