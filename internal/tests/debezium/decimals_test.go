@@ -3,7 +3,6 @@
 package debezium
 
 import (
-	"flag"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -19,13 +18,12 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
-
-var writeGolden = flag.Bool("write-golden", false, "write the savepoint with the member decimal_form")
 
 type (
 	paymentKey struct{ ID int }
@@ -124,15 +122,12 @@ func TestDecimalsOfOtherJobsAreDigits(t *testing.T) {
 }
 
 func TestCheckNamesTheDecimalFormOfTheGoldenSavepoints(t *testing.T) {
-	const golden = "testdata/decimal-form"
 	p, j := newPayments(t), stream.NewJob("payments")
-	if *writeGolden {
-		expect.NoError(t, os.CopyFS(golden, os.DirFS(p.run("Bdw=", "", inForm("base64")))))
-	}
+	stored := golden.Copy(t, "testdata/decimal-form", func() string { return p.run("Bdw=", "", inForm("base64")) })
 	p.build(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
-	for _, path := range []string{golden, "testdata/95935b5f"} {
+	for _, path := range []string{stored, "testdata/95935b5f"} {
 		found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path})
 		expect.NoError(t, err)
 		if len(found.Refusals) > 0 || !strings.Contains(strings.Join(found.Notes, "\n"), "(Yen), the field gets base64") {

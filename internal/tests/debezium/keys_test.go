@@ -4,9 +4,11 @@ package debezium
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,7 +23,9 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -34,11 +38,13 @@ type keyedTopic struct {
 	broker *kafkatest.Broker
 }
 
-func (k keyedTopic) produce(key string) {
+func (k keyedTopic) produce(key string) { k.send(key, []byte(`{"op":"c","after":{"text":"a"}}`)) }
+
+func (k keyedTopic) send(key string, value []byte) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.broker.Addr()))
 	expect.NoError(k.t, err)
 	defer client.Close()
-	record := &kgo.Record{Topic: "notes", Key: []byte(key), Value: []byte(`{"op":"c","after":{"text":"a"}}`)}
+	record := &kgo.Record{Topic: "notes", Key: []byte(key), Value: value}
 	expect.NoError(k.t, client.ProduceSync(k.t.Context(), record).FirstErr())
 }
 
@@ -53,7 +59,8 @@ func readWith[K comparable](k keyedTopic, keys codec.Codec[K], opts ...runner.Op
 	t, ctx, view := k.t, k.t.Context(), table.NewView[K, note]()
 	var log strings.Builder
 	opts = append(opts, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))),
-		runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("restart-strategy.type", "none"))
+		runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("restart-strategy.type", "exponential-delay"),
+		runner.WithOption("pipeline.max-parallelism", "2"))
 	h, err := runner.Start(ctx, "notes", func(j *stream.Job) {
 		source := kafka.DebeziumSource("notes", keys, codec.JSON[kafka.Debezium[note]](), kafka.Brokers(k.broker.Addr()))
 		table.Serve(table.From(j, "notes", source), "view", view)
@@ -141,4 +148,47 @@ func TestUnfitKeyTypesAreRefusedForNewState(t *testing.T) {
 		expect.NoError(t, err)
 		checkKeyTypes(t, "\x00\x00\x00\x00\x02"+`{"tenant":1,"id":7}`, `the column "tenant"`, unfit, fit, tenantKey{1, 7})
 	})
+}
+
+// The checked-in savepoint has the row 7, and has deleted the row 8.
+func TestGoldenKafkaTable(t *testing.T) {
+	t.Parallel()
+	type numberKey struct{ ID int64 }
+	path := golden.Copy(t, "testdata/origins1", func() string {
+		server := srfake.New()
+		defer server.Close()
+		server.SeedSchema("key", 1, 1, sr.Schema{Schema: `{"type":"record","name":"Key","fields":[{"name":"id","type":"long"}]}`})
+		schemas, err := registry.New(sr.URLs(server.URL()))
+		expect.NoError(t, err)
+		keys, err := registry.Avro[numberKey](schemas)
+		expect.NoError(t, err)
+		k := keyedTopic{t, kafkatest.Start(t)}
+		k.broker.CreateTopic("notes", 1)
+		k.produce("\x00\x00\x00\x00\x01\x0e")
+		k.send("\x00\x00\x00\x00\x01\x10", nil)
+		r := readWith(k, keys)
+		expect.NoError(t, r.err)
+		return r.savepoint
+	})
+	m, err := snapshot.Load(t.Context(), file.New(filepath.Dir(path)), filepath.Base(path))
+	expect.NoError(t, err)
+	source := m.Operators[slices.IndexFunc(m.Operators, func(op snapshot.Operator) bool { return op.ID == "notes" })]
+	if names := fmt.Sprint(source.Subtasks[0].RecordNames); !source.KeysChecked || names != "map[debezium.numberKey:[Key]]" {
+		t.Errorf("the source has checked keys: %v, and the record names %s", source.KeysChecked, names)
+	}
+	s, err := savepoint.Open(t.Context(), path)
+	expect.NoError(t, err)
+	for state, want := range map[string]string{
+		"origin":   "[{ID 7}] [{Time 1799458069612} {Split 2166072972} {Generation 0}]",
+		"deletion": "[{ID 8}] [{Time 1799458069699} {Split 2166072972} {Generation 0}]",
+	} {
+		var got []string
+		for e, err := range s.Entries(t.Context(), "notes-rows", state) {
+			expect.NoError(t, err)
+			got = append(got, fmt.Sprint(e.Key, e.Value))
+		}
+		if len(got) != 1 || got[0] != want {
+			t.Errorf("the state %s has %v, want %s", state, got, want)
+		}
+	}
 }
