@@ -56,6 +56,8 @@ type enumerator struct {
 	unloaded map[string]Info
 	// catchingUp is true in a scheduled run until all readers have had nothing to read at once.
 	catchingUp bool
+	// isScheduled is true throughout such a run.
+	isScheduled bool
 }
 
 // listing is the result of one discovery.
@@ -92,6 +94,7 @@ func (e *enumerator) Start() error {
 	case e.config.every > 0:
 		job := jobcontext.From(e.ctx.Context())
 		e.loading, e.catchingUp = job.Load == jobcontext.LoadPending, job.ScheduledRun
+		e.isScheduled = job.ScheduledRun
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started && len(e.unassigned) > 0:

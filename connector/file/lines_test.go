@@ -102,7 +102,7 @@ func TestLineLimit(t *testing.T) {
 			expect.Error(t, fails(t, src(content)), "d/f", "position 3 (line 2)", "longer than 10 bytes", "file.MaxLine")
 		}
 		decoded := Source("d/f", LinesOf(codec.String(), MaxLine(10), blockOf(block)), In(FS(files("d/f", "ab\n0123456789X\nc\n"))))
-		expect.Error(t, fails(t, decoded), "d/f", "offset 3", "longer than 10 bytes", "file.MaxLine")
+		expect.Error(t, fails(t, decoded), "d/f", "position 3 (line 2)", "longer than 10 bytes", "file.MaxLine")
 	}
 }
 

@@ -54,8 +54,21 @@ func (e *enumerator) examine(ctx context.Context, found []Info) (*scan, error) {
 		return nil, err
 	}
 	s.moved, s.complete = departed.match(arrivals)
+	if e.isScheduled {
+		e.digestRemembered(ctx, s)
+	}
 	e.growing = s.growing
 	return s, nil
+}
+
+// digestRemembered computes the digests that digestRest would, because a scheduled run does not wait for that.
+func (e *enumerator) digestRemembered(ctx context.Context, s *scan) {
+	digests, _ := e.contentDigests(ctx, s.undigested) // The reader of a file reports why it cannot be read.
+	for i, f := range s.undigested {
+		if digests[i] != 0 {
+			e.storeDigest(f, digests[i])
+		}
+	}
 }
 
 // dropGrowing returns the files that have stopped growing, and adds the others to s. It ignores their age, because a
@@ -105,8 +118,8 @@ func (e *enumerator) dropGrowing(ctx context.Context, files []Info, s *scan) (se
 	return settled, nil
 }
 
-// digestArrivals computes the digests of all files that may have a departed content, and of one batch of the others. If
-// one of the former has changed meanwhile, it moves to s.writing.
+// digestArrivals computes the digests of all files that may have a departed content, and of one batch of the others, or
+// all in a scheduled run. If one of the former has changed meanwhile, it moves to s.writing.
 func (e *enumerator) digestArrivals(ctx context.Context, files []Info, departed *departures, s *scan) ([]arrival, error) {
 	var suspects, others []Info
 	for _, f := range files {
@@ -128,7 +141,11 @@ func (e *enumerator) digestArrivals(ctx context.Context, files []Info, departed 
 			arrivals = append(arrivals, arrival{f, digests[i]})
 		}
 	}
-	digests, _ = e.contentDigests(ctx, others[:fitInBatch(others)]) // The reader of a file reports why it cannot be read.
+	batch := others
+	if !e.isScheduled {
+		batch = others[:fitInBatch(others)]
+	}
+	digests, _ = e.contentDigests(ctx, batch) // The reader of a file reports why it cannot be read.
 	for i, f := range others {
 		a := arrival{Info: f}
 		if i < len(digests) {
