@@ -27,6 +27,7 @@ package frontier
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"time"
 )
@@ -46,6 +47,8 @@ type Report struct {
 	Wait Wait `json:",omitzero"`
 	// HasRead is true once the subtask has had a split.
 	HasRead bool `json:",omitzero"`
+	// HasSplits is true while the subtask has a split, even an idle one.
+	HasSplits bool `json:",omitzero"`
 	// Floor is the event time that the subtask had reached at the last switch of a hybrid source.
 	Floor int64
 }
@@ -238,7 +241,10 @@ func (f *Frontier) Released(subtask int) (watermark int64, limited, idle bool) {
 
 func (f *Frontier) releasedLocked() (watermark int64, limited, idle bool) {
 	limited = f.discovers && f.released == f.bound && f.bound < f.reached
-	return f.released, limited, !f.idleSince.IsZero() && f.released >= f.reached && !f.inFlight() && f.hold == unlimited
+	// Each scan of a quiet folder sends events without splits. They must not wake the source, or a scheduled run could end
+	// at that moment.
+	awaitsSplits := f.hold < unlimited || slices.ContainsFunc(f.members, func(m member) bool { return m.unreported() < unlimited })
+	return f.released, limited, !f.idleSince.IsZero() && f.released >= f.reached && !awaitsSplits
 }
 
 // QuietAt returns the beginning of the last finished discovery, if all subtasks

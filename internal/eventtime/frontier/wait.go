@@ -80,6 +80,8 @@ type Progress struct {
 	Floor int64
 	// Assigned is true if some subtask does not wait. Quiet is true if no subtask is reading, or about to read.
 	Assigned, Quiet bool
+	// HasSplits is true if some subtask has a split.
+	HasSplits bool `json:",omitzero"`
 	// Relieved is true if another subtask is reading, or was the last one to read.
 	Relieved bool
 	// Folder is zero unless the source watches a folder.
@@ -108,6 +110,7 @@ func (f *Frontier) progressLocked() Progress {
 	}
 	for _, m := range f.members {
 		p.Floor = max(p.Floor, m.Floor)
+		p.HasSplits = p.HasSplits || m.HasSplits && !m.left
 		p.Assigned = p.Assigned || m.left || m.Wait == NotWaiting
 	}
 	return p

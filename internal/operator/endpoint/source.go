@@ -64,7 +64,7 @@ func (o *sourceOp) Join(c *stage.Context) {
 	}
 	o.load.begin(c, o.factory)
 	o.align.join(c, o.strategy.Alignment())
-	o.shared.join(c, o.strategy)
+	o.shared.join(c, o.strategy, o.factory.Bounded())
 }
 
 func (o *sourceOp) Open(c *stage.Context) error {

@@ -16,6 +16,7 @@ type sharedTime struct {
 	ctx *stage.Context
 	// generates is true if the strategy makes watermarks, and mayIdle if it has Idle.
 	generates, mayIdle bool
+	bounded            bool
 	// wallLag is the argument of FollowWallClock, or 0.
 	wallLag time.Duration
 
@@ -34,9 +35,9 @@ type sharedTime struct {
 	withoutSplits
 }
 
-func (s *sharedTime) join(c *stage.Context, strategy watermark.Strategy[erased.Opaque]) {
+func (s *sharedTime) join(c *stage.Context, strategy watermark.Strategy[erased.Opaque], bounded bool) {
 	*s = sharedTime{
-		ctx: c, generates: strategy.Generates(), mayIdle: strategy.IdleTimeout() > 0,
+		ctx: c, generates: strategy.Generates(), mayIdle: strategy.IdleTimeout() > 0, bounded: bounded,
 		wallLag: time.Duration(strategy.WallClockLag()) * time.Millisecond,
 		emitted: watermark.None, reached: watermark.None,
 	}
@@ -87,6 +88,7 @@ func (s *sharedTime) report(splits *splittime.Tracker, limit int64) (slowest sta
 		reads = true
 	}
 	r := frontier.Report{Lowest: slowest.Watermark, Idle: !reads, Seq: s.seq, Wait: s.wait, Floor: s.floor, HasRead: s.hasRead}
+	r.HasSplits = splits.Len() > 0
 	if r != s.reported {
 		s.reported = r
 		s.ctx.Frontier.Report(s.ctx.Subtask, r)
@@ -104,7 +106,13 @@ func (s *sharedTime) sourceTime() (wm int64, awaitsDiscovery, idle bool) {
 		}
 	}
 	// Even a source without any split holds event time, because its first split may have old records.
-	return wm, awaitsDiscovery, isQuiet && s.mayIdle
+	idle = isQuiet && s.mayIdle
+	if idle && s.bounded {
+		// Without splits, the source is about to end. If another input overtook it meanwhile, the results that its end
+		// releases would be late.
+		idle = s.ctx.Frontier.Progress(s.ctx.Subtask).HasSplits
+	}
+	return wm, awaitsDiscovery, idle
 }
 
 // publishWait stores in the metrics why a subtask without an active split holds event time. It stores nothing while

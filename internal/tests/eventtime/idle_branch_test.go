@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -71,8 +70,7 @@ func TestScheduledRunsOvertakeAQuietJoinOnlyOnRequest(t *testing.T) {
 				b := stream.KeyBy(stream.From(j, "refunds", watched(refunds), strategy), oneKey)
 				first := func(a, _ int64) int64 { return a }
 				refunded := stream.IntervalJoin(stream.Connect(a, b), "refunded", 0, 24*time.Hour, first, stream.KeepFirstTime())
-				// With QuietFor(0), the folder with a new file is listed as soon as the quiet ones.
-				return minutes(stream.Union(stream.From(j, "sales", watched(sales, file.QuietFor(0)), inOrder), refunded))
+				return minutes(stream.Union(stream.From(j, "sales", watched(sales), inOrder), refunded))
 			}
 			var late int64
 			for hour := range int64(3) {

@@ -30,13 +30,23 @@ func forPlans(t *testing.T, n uint64, test func(*testing.T, *plan)) {
 	}
 }
 
-func TestRandomJobs(t *testing.T) {
-	forPlans(t, *seeds, func(t *testing.T, p *plan) {
-		synctest.Test(t, func(t *testing.T) {
-			j := newJob(p, virtualTimeout)
-			live(t, j, &embeddedHost{t: t, job: j, lsmDir: t.TempDir()})
-		})
+func liveEmbedded(t *testing.T, p *plan) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJob(p, virtualTimeout)
+		live(t, j, &embeddedHost{t: t, job: j, lsmDir: t.TempDir()})
 	})
+}
+
+func TestRandomJobs(t *testing.T) { forPlans(t, *seeds, liveEmbedded) }
+
+// The splits of a bounded source end at the start of a scheduled run, some time before the source does. If the source were
+// idle in between, the folder would overtake the results that its end releases.
+func TestBoundedSourceIsNotIdleBeforeItsEnd(t *testing.T) {
+	p := newPlan(819)
+	if s := p.sources[1]; !s.bounded || !s.has("Idle") || !p.steps[0].scheduled {
+		t.Fatalf("the seed has another plan; choose one with this shape: %v", p)
+	}
+	liveEmbedded(t, p)
 }
 
 func TestRandomJobsOnACluster(t *testing.T) {
