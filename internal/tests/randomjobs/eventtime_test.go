@@ -28,6 +28,7 @@ func (in *input) noteOvertaking() {
 		if !mayBeIdle && !s.ignored {
 			continue
 		}
+		s.source.pausedAt = in.clock
 		s.source.branchIgnored = s.source.branchIgnored || in.mayMovePastBranch(s.source)
 		for _, other := range in.splits {
 			if other != s && other.furthest() > s.seen.reached {
@@ -224,7 +225,7 @@ func (f floor) behind(op operator, results []record) floor {
 func (j *job) checkLate() error {
 	for i, n := range j.nodes {
 		for input, from := range n.inputs {
-			until := j.input.excusedUntil(j.nodes[from].sources, n.sources)
+			until := max(j.input.excusedUntil(j.nodes[from].sources, n.sources), j.sparseUntil(j.nodes[from]))
 			if err := none("late records", after(until, j.outputs[i].everLate[input].Values())); err != nil {
 				return fmt.Errorf("%s (%s), input %s, excused until %d: %w", nodeID(i), n.kind, nodeID(from), until, err)
 			}
@@ -233,12 +234,32 @@ func (j *job) checkLate() error {
 	return nil
 }
 
+func (j *job) isAssignedFolder(source int) bool { return j.sources[source].name == assignedFolder }
+
+// sparseUntil returns the event time up to which the results of a node may be late after a pause, or 0. An assigner with
+// few records is overtaken in a pause, while the operators after it still hold results; see docs/internals/event-time.md.
+func (j *job) sparseUntil(n node) (until int64) {
+	if !n.followsAssigner {
+		return 0
+	}
+	for _, i := range n.sources {
+		until = max(until, j.input.sources[i].pausedAt)
+	}
+	return until
+}
+
 // checkWatermarks checks that the watermarks of a job at rest, by operator id, have reached their floors.
 func (j *job) checkWatermarks(watermarks map[string]int64) error {
 	floors := mapped(j.input.sources, j.input.floor)
 	for i := len(floors); i < len(j.nodes); i++ {
 		n := j.nodes[i]
 		f := combine(mapped(n.inputs, func(from int) floor { return floors[from] }))
+		if n.assigns && n.awaitsValues && f.watermark == watermark.End { // An assigner ends only when all its inputs have.
+			f = floor{}
+		}
+		if n.kind == "union" && slices.ContainsFunc(n.sources, j.isAssignedFolder) {
+			f = floor{} // The union takes the end of one subtask's file, which need not be the newest.
+		}
 		f = f.behind(n.operator, j.outputs[i].results.Values())
 		floors = append(floors, f)
 		if got := watermarks[nodeID(i)]; n.timed && f.watermark > 0 && got < f.watermark {

@@ -43,6 +43,8 @@ type source struct {
 	// overtaken has, for each source, the greatest event time that one of its splits has reached while a split of this
 	// source was ignored.
 	overtaken map[*source]int64
+	// pausedAt is the greatest event time of the job at which a split of the source may have been idle.
+	pausedAt int64
 	// inRun is true while a scheduled run reads a backlog of the source.
 	inRun bool
 	// branchIgnored is true if the branch of datedBack may have been overtaken in this attempt. It never catches up,

@@ -176,6 +176,7 @@ func (j *job) outcome(index int) outcome {
 	n, own := j.nodes[index], j.outputs[index]
 	o := outcome{out: own.results.Values(), rows: own.rows.Values(), doubt: j.input.excusedUntil(n.sources, n.sources)}
 	for input, from := range n.inputs {
+		o.doubt = max(o.doubt, j.sparseUntil(j.nodes[from]))
 		o.late[input] = own.late[input].Values()
 		late := grouped(o.late[input], record.id)
 		o.in[input] = filtered(j.outputs[from].results.Values(), func(v record) bool {

@@ -22,7 +22,10 @@ func drawDedupe(*rand.Rand) operator {
 	identity := func(v record) int64 { return v.At/4*keys + v.Key }
 	return operator{
 		build: func(s site) records { return stream.Dedupe(stream.KeyBy(s.in[0], identity), s.id, ttl) },
-		check: func(o outcome) error { return checkDedupe(o, identity, ttl.Milliseconds()+1) },
+		check: func(o outcome) error {
+			o.doubt = 0 // The wall clock does not depend on the watermark.
+			return checkDedupe(o, identity, ttl.Milliseconds()+1)
+		},
 	}
 }
 
@@ -47,7 +50,8 @@ func checkDedupe(o outcome, key func(record) int64, ttl int64) error {
 	}
 	return errors.Join(
 		none("results that are not in the input", minus(o.out, o.in[0])),
-		none("duplicates", filtered(o.out, func(v record) bool { return near(v) > 1 })),
+		// A record behind the watermark passes although an earlier record within ttl may be forgotten.
+		none("duplicates", filtered(o.out, func(v record) bool { return v.At > o.doubt && near(v) > 1 })),
 		none("lost records", filtered(o.in[0], func(v record) bool { return near(v) == 0 })),
 	)
 }

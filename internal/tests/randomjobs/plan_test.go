@@ -38,6 +38,10 @@ type node struct {
 	sources []int
 	// slow is true if every second subtask falls behind the others.
 	slow bool
+	// followsAssigner is true if an operator before the node derives its watermark from its own results.
+	followsAssigner bool
+	// awaitsValues is true if the node or one before it has a second stream that ends only in a finite plan.
+	awaitsValues bool
 }
 
 func nodeID(index int) string { return fmt.Sprint("n", index) }
@@ -148,12 +152,16 @@ func (p *plan) drawOperators(r *rand.Rand) {
 
 // addNode returns the index of the new node.
 func (p *plan) addNode(r *rand.Rand, kind string, op operator, inputs ...int) int {
-	var sources []int
+	n := node{operator: op, kind: kind, inputs: inputs, slow: oneIn(r, 3), awaitsValues: op.loadsFirst && !p.finite}
 	for _, input := range inputs {
-		sources = append(sources, p.nodes[input].sources...)
+		from := p.nodes[input]
+		n.sources = append(n.sources, from.sources...)
+		n.followsAssigner = n.followsAssigner || from.assigns || from.followsAssigner
+		n.awaitsValues = n.awaitsValues || from.awaitsValues
 	}
-	slices.Sort(sources)
-	p.nodes = append(p.nodes, node{op, kind, inputs, slices.Compact(sources), oneIn(r, 3)})
+	slices.Sort(n.sources)
+	n.sources = slices.Compact(n.sources)
+	p.nodes = append(p.nodes, n)
 	return len(p.nodes) - 1
 }
 

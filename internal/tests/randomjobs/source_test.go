@@ -47,6 +47,8 @@ type sourceKind struct {
 // opener returns the stores in the order in which the source reads them.
 type opener func(splits int, slow *slowStart) ([]store, reading)
 
+const assignedFolder = "watched folder, then AssignEventTime"
+
 var sourceKinds = []sourceKind{
 	{name: "topic", maxSplits: 4, open: openTopic(false)},
 	{name: "partition", maxSplits: 1, open: openTopic(false)},
@@ -55,7 +57,7 @@ var sourceKinds = []sourceKind{
 	{name: "archive", maxSplits: 3, bounded: true, archive: true, open: openFolder()},
 	{name: "watched folder", maxSplits: 1, open: openFolder(file.Watch(discoveryInterval))},
 	{name: "watched folder with one reader", maxSplits: 1, open: openFolderWithOneReader},
-	{name: "watched folder, then AssignEventTime", maxSplits: 1, assigned: true, open: openAssignedFolder},
+	{name: assignedFolder, maxSplits: 1, assigned: true, open: openAssignedFolder},
 	{name: "growing topic", maxSplits: 1, grows: true, open: openGrowingTopic},
 	{name: "archive, then topic", maxSplits: 4, archive: true, open: openArchiveThenTopic},
 	{name: "topic, then topic", maxSplits: 3, open: openTwoTopics(false)},
