@@ -24,7 +24,8 @@ func Dedupe[K comparable, T any](s Keyed[K, T], id string, ttl time.Duration, op
 // A record is forgotten when the watermark reaches the last millisecond of its time to live. A record that
 // arrives after that is late, because it may be the copy of a forgotten one. It is dropped and counted, or
 // sent to the side output of LateTo. A record without an event time fails the job. If a restore changes the
-// time to live, the new value applies to the remembered records.
+// time to live, the new value applies to the remembered records. A record behind the watermark that is not late is
+// compared only with the records that are still remembered.
 //
 // With AllowedLateness(d), Dedupe remembers each record for d longer, and takes records that are later by d.
 // d may change across a restore; records that were already late stay late.

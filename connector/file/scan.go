@@ -44,12 +44,12 @@ func (e *enumerator) examine(ctx context.Context, found []Info) (*scan, error) {
 			s.writing[f.Path] = f
 		}
 	}
-	settled, err := e.dropGrowing(ctx, quiet, s)
+	complete, err := e.dropGrowing(ctx, quiet, s)
 	if err != nil {
 		return nil, err
 	}
 	departed := newDepartures(d, e.config.isRemote())
-	arrivals, err := e.digestArrivals(ctx, settled, departed, s)
+	arrivals, err := e.digestArrivals(ctx, complete, departed, s)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (e *enumerator) digestRemembered(ctx context.Context, s *scan) {
 
 // dropGrowing returns the files that have stopped growing, and adds the others to s. It ignores their age, because a
 // program can set the modification time, and the clock of a file server can be wrong.
-func (e *enumerator) dropGrowing(ctx context.Context, files []Info, s *scan) (settled []Info, err error) {
+func (e *enumerator) dropGrowing(ctx context.Context, files []Info, s *scan) (complete []Info, err error) {
 	if e.config.completeOnArrival || e.config.isRemote() { // An object is listed only when its upload is complete.
 		return files, nil
 	}
@@ -84,13 +84,13 @@ func (e *enumerator) dropGrowing(ctx context.Context, files []Info, s *scan) (se
 		case !grew:
 			unknown = append(unknown, f)
 		case sameVersion(before, f):
-			settled = append(settled, f)
+			complete = append(complete, f)
 		default:
 			s.writing[f.Path], s.growing[f.Path] = f, f
 		}
 	}
 	if len(unknown) == 0 {
-		return settled, nil
+		return complete, nil
 	}
 	select {
 	case <-time.After(min(e.config.every, longestPause)):
@@ -109,13 +109,13 @@ func (e *enumerator) dropGrowing(ctx context.Context, files []Info, s *scan) (se
 		case errs[i] != nil:
 			return nil, &ReadError{f.Path, errs[i]}
 		case sameVersion(later[i], f):
-			settled = append(settled, f)
+			complete = append(complete, f)
 		default:
 			s.writing[f.Path], s.growing[f.Path] = later[i], later[i]
 		}
 	}
-	slices.SortFunc(settled, byPath)
-	return settled, nil
+	slices.SortFunc(complete, byPath)
+	return complete, nil
 }
 
 // digestArrivals computes the digests of all files that may have a departed content, and of one batch of the others, or

@@ -92,7 +92,7 @@ type splitCodec struct {
 	table         bool
 }
 
-// ReplaysRows tells table.From that the readers fill a jobcontext.RowBatch.
+// ReplaysRows reports to table.From whether the readers fill a jobcontext.RowBatch.
 func (c splitCodec) ReplaysRows() bool { return c.table }
 
 // formatVersion returns the version of the splits and the enumeration. Only those of a table have a tableSplit.

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// tableReader is the part of a reader that only a table needs. It tells the table the origins of the records and the
+// tableReader is the part of a reader that only a table needs. It gives the table the origins of the records and the
 // ends of a reload, and keeps each tableSplit current. The methods that a reader always calls accept nil.
 type tableReader struct {
 	// wake is that of the reader's context.

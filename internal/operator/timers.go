@@ -137,7 +137,7 @@ func (k *Keyed) fireTimer(at int64) error {
 	return nil
 }
 
-// callTimer tells the operator's accesses from those of the store, which loads and sweeps other keys between two timers.
+// callTimer separates the operator's accesses from those of the store, which loads and sweeps other keys between two timers.
 func (k *Keyed) callTimer(at int64) error {
 	k.downtime.inTimer = true
 	err := k.OnTimer(k.timerKey, k.domain, at)
