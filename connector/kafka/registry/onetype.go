@@ -66,7 +66,7 @@ func newOneType(t reflect.Type, c config, oneOf string) *oneType {
 	if pointee(t).Kind() != reflect.Struct && c.accepted == nil {
 		return nil
 	}
-	return &oneType{goType: pointee(t), accepted: c.accepted, oneOf: oneOf, bySource: map[string][]string{}}
+	return &oneType{goType: pointee(t), accepted: c.acceptedNames(), oneOf: oneOf, bySource: map[string][]string{}}
 }
 
 // oneTypeOf is newOneType for an encoding. It returns nil if the encoding checks names itself.

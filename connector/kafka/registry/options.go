@@ -26,8 +26,16 @@ type config struct {
 	perRecord     bool
 	subjectPrefix string
 	skipsUnknown  bool
-	// accepted is nil without AcceptRecords.
-	accepted []string
+	// accepted is nil without AcceptRecords. The pointer keeps config comparable, which is part of the API of Option.
+	accepted *[]string
+}
+
+// acceptedNames returns the patterns of AcceptRecords, or nil.
+func (c config) acceptedNames() []string {
+	if c.accepted == nil {
+		return nil
+	}
+	return *c.accepted
 }
 
 // Subject sets the subject of the schema that values are written with, usually TOPIC-value as in Confluent's
@@ -54,7 +62,7 @@ func RecordName(name string) Option { return func(c *config) { c.record = name }
 // record with another name ends the job. A name without a dot matches in any namespace. A name may be a pattern of
 // path.Match, so "*" accepts every record. Without the option, a codec of a struct accepts the name of its first record.
 func AcceptRecords(name string, others ...string) Option {
-	return func(c *config) { c.accepted = slices.Concat(c.accepted, []string{name}, others) }
+	return func(c *config) { c.accepted = new(slices.Concat(c.acceptedNames(), []string{name}, others)) }
 }
 
 var errNamesOwnRecords = errors.New("registry.AcceptRecords is only for registry.Avro and registry.JSON; " +
@@ -102,7 +110,7 @@ func parseOptions(opts []Option) (c config, err error) {
 	for _, o := range opts {
 		o(&c)
 	}
-	for _, pattern := range c.accepted {
+	for _, pattern := range c.acceptedNames() {
 		if _, err := path.Match(pattern, ""); err != nil {
 			return c, fmt.Errorf("registry.AcceptRecords(%q): %w", pattern, err)
 		}
