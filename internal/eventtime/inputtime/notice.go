@@ -32,9 +32,10 @@ const (
 	// Stored means that a subtask of an assigner had the watermark Millis in the restored snapshot, but that the
 	// assigner resumes from a lower one.
 	Stored
-	// Rests means that no split counts in the subtask of an assigner, and Reads ends that. Of the subtasks that wait for
+	// Rests means that no split counts in the subtask of an assigner. Of the subtasks that wait for
 	// files, one stays active. It need not be the one that has read the newest file.
 	Rests
+	// Reads ends Rests.
 	Reads
 
 	// The remaining events only explain late records.

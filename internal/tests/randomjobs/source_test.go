@@ -142,7 +142,8 @@ func drawSource(r *rand.Rand, kinds []sourceKind) sourcePlan {
 		}
 	}
 	add("Idle", !s.grows && !oneIn(r, 3))
-	add("FollowWallClock", !s.grows && !s.has("Idle") && oneIn(r, 5))
+	// Each subtask of an assigner follows the clock by its own quiet time, and the model does not know which gets a file.
+	add("FollowWallClock", !s.grows && !s.has("Idle") && oneIn(r, 5) && s.name != assignedFolder)
 	add("Punctuated", oneIn(r, 4))
 	add("wrong clocks", oneIn(r, 5))
 	add("Align", !s.assigned && oneIn(r, 5))
