@@ -3,9 +3,7 @@
 package registry
 
 import (
-	"bytes"
 	"errors"
-	"log/slog"
 	"net/http"
 	"reflect"
 	"strings"
@@ -17,7 +15,6 @@ import (
 	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -51,13 +48,6 @@ func accountEvents() []accountEvent {
 }
 
 type newEventCodec = func(*Registry, ...Option) (codec.Codec[accountEvent], error)
-
-// withLog binds a codec to a job, and returns the log of that job.
-func withLog[T any](t *testing.T, c codec.Codec[T]) (codec.Codec[T], *bytes.Buffer) {
-	log := new(bytes.Buffer)
-	ctx := health.NewContext(t.Context(), health.NewMonitor(slog.New(slog.NewTextHandler(log, nil))))
-	return c.(codec.ContextBinder[T]).WithContext(ctx), log
-}
 
 // roundTripEvents writes one event of each type, reads them with another codec, and returns the records.
 func (s *server) roundTripEvents(newCodec newEventCodec, opts ...Option) (records [][]byte) {
