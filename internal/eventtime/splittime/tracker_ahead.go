@@ -145,7 +145,7 @@ func (s *Tracker) HasAhead() bool { return s.ahead.waiting.Len() > 0 || s.ahead.
 
 // ReleaseAhead lets the times that were ahead count once the clock has reached them. Call it between Tick and Advance, and
 // only if OnBatch has seen all records that the reader has returned. wall is the wall clock in milliseconds. The records
-// that were written before readUntil are known to have been read; it is None if the caller does not know such a time.
+// that were written before readUntil have been read. readUntil is None if the caller knows no such time.
 func (s *Tracker) ReleaseAhead(wall, readUntil int64) {
 	if f := s.ahead.finished; f != nil && s.Len() == 0 {
 		_, watermark := f.release(wall)
