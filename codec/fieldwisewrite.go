@@ -105,7 +105,7 @@ func (n *fieldPlan) writeMarshaled(dst []byte, v reflect.Value) (_ []byte, err e
 	case zonedTimeNode:
 		dst = timetext.AppendZoned(dst, *(*time.Time)(v.Addr().UnsafePointer()))
 	case anyJSONNode:
-		b, err = json.Marshal(target)
+		b, err = marshalKeepingFloats(v)
 	case messageNode:
 		dst, err = n.message.Append(dst, v.Addr().UnsafePointer())
 	case appendedTextNode:

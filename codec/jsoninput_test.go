@@ -101,6 +101,44 @@ func TestJSONPlanReadsATypeWithoutAMarshaler(t *testing.T) {
 	sameAsStandard(t, record{inputOnly{1}}, `{"A":"abc"}`, `{"A":null}`, `{"A":1}`)
 }
 
+type (
+	Origin struct {
+		Host string
+		*Zone
+	}
+	Zone struct {
+		ZoneID int `json:",string"`
+		Tags   []string
+	}
+	Cycle struct{ *Cycle }
+)
+
+func TestJSONPlanReadsThroughEmbeddedPointers(t *testing.T) {
+	type record struct {
+		ID int
+		*Origin
+	}
+	c := JSON[record]()
+	for _, document := range []string{
+		`{"id":1}`, `{"host":"a","id":1}`, `{"host":null}`, `{"tags":["x"],"host":"a\n","zoneid":"7","other":1}`, `{"host":"a","host":"b"}`,
+	} {
+		var want record
+		expect.NoError(t, json.Unmarshal([]byte(document), &want))
+		got, src := new(record), []byte(document)
+		handled := coderOf(c).decodeFast(marshaler.Input, src, unsafe.Pointer(got))
+		clear(src)
+		if !handled || !reflect.DeepEqual(*got, want) {
+			t.Errorf("%s: the plan gives %+v (%v), want %+v", document, *got, handled, want)
+		}
+		sameAsStandard(t, want)
+	}
+	_, err := c.Decode([]byte(`{"id":1,"zone_id":"7"}`))
+	expect.Error(t, err, `json:"zone_id"`)
+	if HasPlan(JSON[Cycle]()) {
+		t.Error("a type that embeds itself has a plan")
+	}
+}
+
 func TestIntegerInAnInterfaceKeepsItsDigits(t *testing.T) {
 	type inner struct{ V any }
 	type record struct {
@@ -134,11 +172,14 @@ func TestIntegerInAnInterfaceKeepsItsDigitsInState(t *testing.T) {
 		Stops map[int]int
 		Post  any `avro:"-"`
 	}
-	c, want := InState[row](), row{Post: json.Number("1766354129907613697")}
-	stored, err := c.Append(nil, want)
-	expect.NoError(t, err)
-	if got, err := readback.Decode(c, stored); err != nil || got.Post != want.Post {
-		t.Errorf("got %#v, %v", got, err)
+	id := json.Number("1766354129907613697")
+	for _, post := range []any{id, 1e18, -3e20, 1e21, map[string]any{"id": id, "joules": []any{2.5e17, 1.0, nil}}} {
+		c, want := InState[row](), row{Post: post}
+		stored, err := c.Append(nil, want)
+		expect.NoError(t, err)
+		if got, err := readback.Decode(c, stored); err != nil || !reflect.DeepEqual(got.Post, post) {
+			t.Errorf("%#v comes back as %#v, %v", post, got.Post, err)
+		}
 	}
 }
 
@@ -156,7 +197,11 @@ func BenchmarkJSONDecodeInput(b *testing.B) {
 	const unknown = `{"key":"user-1234","ts":1700000012345,"user_agent":"curl","time_zone":"UTC","_ts":1,"val":512,"kind":"view"}`
 	b.Run("unknown", benchmarkDecode[visit](unknown))
 	b.Run("any", benchmarkDecode[map[string]any](unknown))
-	b.Run("unplanned", benchmarkDecode[struct{ *Embedded }](unknown))
+	b.Run("embedded", benchmarkDecode[struct{ *Embedded }](unknown))
+	b.Run("unplanned", benchmarkDecode[struct {
+		Key string
+		Err error
+	}](unknown))
 }
 
 func benchmarkDecode[T any](document string) func(*testing.B) {

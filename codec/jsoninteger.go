@@ -3,7 +3,10 @@ package codec
 import (
 	"bytes"
 	stdjson "encoding/json"
+	"maps"
 	"reflect"
+	"slices"
+	"strconv"
 
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
@@ -39,6 +42,39 @@ func restoreIntegers(src []byte, v any) error {
 		return f
 	})
 	return nil
+}
+
+// marshalKeepingFloats returns the JSON of the addressable value v for an exact form. encoding/json writes a large
+// float64 as an integer, which restoreIntegers would read as a json.Number, so such a value gets an exponent.
+func marshalKeepingFloats(v reflect.Value) ([]byte, error) {
+	text, err := stdjson.Marshal(v.Addr().Interface())
+	if err != nil || v.Kind() != reflect.Interface || !hasLongNumber(text) {
+		return text, err
+	}
+	return stdjson.Marshal(withExponents(v.Interface()))
+}
+
+// withExponents copies the content of an interface, because the record may be in use on another goroutine.
+func withExponents(v any) any {
+	switch v := v.(type) {
+	case float64:
+		if jsonplan.IsLargeInteger(strconv.FormatFloat(v, 'f', -1, 64)) {
+			return stdjson.Number(strconv.FormatFloat(v, 'e', -1, 64))
+		}
+	case []any:
+		list := slices.Clone(v)
+		for i, element := range v {
+			list[i] = withExponents(element)
+		}
+		return list
+	case map[string]any:
+		object := maps.Clone(v)
+		for name, member := range v {
+			object[name] = withExponents(member)
+		}
+		return object
+	}
+	return v
 }
 
 // hasLongNumber reports whether src has as many digits in a row as the shortest large integer.

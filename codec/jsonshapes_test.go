@@ -27,6 +27,10 @@ type (
 		Plain `json:"plain"`
 		Next  *jsonEmbedded `json:"next,omitempty"`
 	}
+	jsonPromoted struct {
+		First string
+		*PlanBase
+	}
 	jsonLabels    map[string]string
 	zeroIfOdd     int
 	zeroByPointer struct{ N int }
@@ -40,7 +44,7 @@ var jsonLeaves = []any{
 	false, int8(0), int16(0), int32(0), int64(0), 0, uint8(0), uint16(0), uint32(0), uint64(0), uint(0), float32(0), 0.0,
 	"", "", planName(""), []byte{}, []planByte{}, [3]byte{}, [0]int{}, struct{}{}, time.Time{}, time.Second,
 	Level(0), netip.Addr{}, net.IP{}, planLabel(""), planKey{}, big.Int{}, json.RawMessage{},
-	codec.UnixMillis(0), codec.LenientInt(0), codec.Timestamp{}, jsonLoop{}, jsonEmbedded{}, planTree{},
+	codec.UnixMillis(0), codec.LenientInt(0), codec.Timestamp{}, jsonLoop{}, jsonEmbedded{}, jsonPromoted{}, planTree{},
 	json.Number(""), []any{}, map[string]any{}, struct{ V any }{}, jsonLabels{}, map[string]float64{}, map[string]bool{}, map[string]int64{},
 	zeroIfOdd(0), zeroByPointer{}, &zeroByPointer{},
 }

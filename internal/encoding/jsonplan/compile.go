@@ -16,8 +16,10 @@ import (
 type compiler struct {
 	objects map[reflect.Type]*object
 	values  map[reflect.Type]*field
-	parsers Parsers
-	dynamic *dynamic
+	// embedding has the targets of the embedded pointers whose fields are being added.
+	embedding []reflect.Type
+	parsers   Parsers
+	dynamic   *dynamic
 	// refused is true if the type gets no plan.
 	refused bool
 	// readOnly is Plan.readOnly.
@@ -146,21 +148,53 @@ func (c *compiler) addFields(p *object, t reflect.Type, offset uintptr) {
 		case f.Anonymous && tag == (jsonfields.Tag{}) && f.Type.Kind() == reflect.Struct && !hasHook(f.Type):
 			c.addFields(p, f.Type, offset+f.Offset)
 			continue
+		case f.Anonymous && tag == (jsonfields.Tag{}) && f.IsExported() && pointsToPlainStruct(f.Type):
+			c.addPromoted(p, f.Type.Elem(), offset+f.Offset)
+			continue
 		case f.Anonymous:
 			c.refuseIf(!f.IsExported() || name == "")
 		}
 		if name == "" {
 			name = f.Name
 		}
-		added := field{offset: offset + f.Offset, name: name, member: `"` + name + `":`}
-		c.refuseIf(!isPlainName(name))
-		c.refuseIf(slices.ContainsFunc(p.fields, func(other *field) bool { return strings.EqualFold(other.name, name) }))
+		added := c.newField(p, name, offset+f.Offset)
 		if c.refused {
 			return
 		}
-		c.describe(&added, f.Type)
-		c.applyOptions(&added, tag)
-		p.add(&added)
+		c.describe(added, f.Type)
+		c.applyOptions(added, tag)
+		p.add(added)
+	}
+}
+
+// newField returns a field for p, without the parts that depend on its type.
+func (c *compiler) newField(p *object, name string, offset uintptr) *field {
+	c.refuseIf(!isPlainName(name))
+	c.refuseIf(slices.ContainsFunc(p.fields, func(other *field) bool { return strings.EqualFold(other.name, name) }))
+	return &field{offset: offset, name: name, member: `"` + name + `":`}
+}
+
+func pointsToPlainStruct(t reflect.Type) bool {
+	return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct && !hasHook(t.Elem())
+}
+
+// addPromoted adds the fields of the struct t, to which the embedded pointer at an offset points. Only reading needs
+// them, because input that the library decodes takes a second pass.
+func (c *compiler) addPromoted(p *object, t reflect.Type, offset uintptr) {
+	c.refuseIf(slices.Contains(c.embedding, t))
+	if c.refused {
+		return
+	}
+	c.readOnly = true
+	c.embedding = append(c.embedding, t)
+	var target object
+	c.addFields(&target, t, 0)
+	c.embedding = c.embedding[:len(c.embedding)-1]
+	for _, f := range target.fields {
+		promoted := c.newField(p, f.name, offset)
+		promoted.kind, promoted.indirect = reflect.Pointer, true
+		promoted.embedded, promoted.elem = t, f
+		p.add(promoted)
 	}
 }
 

@@ -37,7 +37,8 @@ type Plan struct {
 	// onHeap is true if a hook receives an address within the root value. The plan then works on
 	// a copy on the heap.
 	onHeap bool
-	// readOnly is true if the type has an unmarshaler without its marshaler. The library then does all writing.
+	// readOnly is true if the type has an embedded pointer, or an unmarshaler without its marshaler. The library then does
+	// all writing.
 	readOnly bool
 	// dynamic is nil unless the type contains an interface.
 	dynamic *dynamic
@@ -112,6 +113,8 @@ type field struct {
 	// elem is for the target of a pointer, the element of a list or the value of a map. It is nil
 	// for a slice that is written in base64.
 	elem *field
+	// embedded is the target type of the embedded pointer at offset. elem is then the promoted field within that target.
+	embedded reflect.Type
 	// dynamic is for an interface.
 	dynamic *dynamic
 	// key, native and entries are for a map.

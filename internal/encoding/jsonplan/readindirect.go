@@ -23,6 +23,8 @@ func (f *field) readIndirect(r *reader, src []byte, i int, at unsafe.Pointer) in
 		return f.elem.readQuoted(r, src, i, at)
 	case r.depth == maxDepth:
 		return 0
+	case f.embedded != nil:
+		return f.readPromoted(r, src, i, (*unsafe.Pointer)(at))
 	case f.kind != reflect.Array && *(*unsafe.Pointer)(at) != nil:
 		return 0 // The member is repeated, and the library merges the two values.
 	case src[i] == 'n':
@@ -47,6 +49,17 @@ func (f *field) readIndirect(r *reader, src []byte, i int, at unsafe.Pointer) in
 	default:
 		i = f.readMap(r, src, i, at)
 	}
+	r.depth--
+	return i
+}
+
+// readPromoted reads a field behind an embedded pointer. The first such field allocates the target, even if it is null.
+func (f *field) readPromoted(r *reader, src []byte, i int, pointer *unsafe.Pointer) int {
+	if *pointer == nil {
+		*pointer = reflect.New(f.embedded).UnsafePointer()
+	}
+	r.depth++ // Strings behind a pointer must not alias the input.
+	i = f.elem.value(r, src, i, unsafe.Add(*pointer, f.elem.offset))
 	r.depth--
 	return i
 }
