@@ -338,3 +338,19 @@ func TestARestoredSourceWarnsOnlyIfItHasNoEventTime(t *testing.T) {
 		})
 	})
 }
+
+func TestAssignerAfterAShuffleIsRefused(t *testing.T) {
+	for cause, opts := range map[string][]funcsource.Option{
+		"pass funcsource.RedeliveryDelay": nil,
+		"a shuffle precedes it":           {funcsource.RedeliveryDelay(visibility)},
+	} {
+		withQueue(t, 10, func(q *hidingQueue) {
+			h := q.run(func(j *stream.Job) {
+				times := watermark.Monotonous(func(n int) time.Time { return time.Unix(int64(n), 0) })
+				in := stream.AssignEventTime(stream.Rebalance(stream.From(j, "in", funcsource.Receive(q.receive, opts...))), "times", times)
+				stream.To(stream.Dedupe(stream.KeyBy(in, func(n int) int { return n }), "distinct", time.Hour, stream.DedupeInEventTime()), "out", q.out)
+			})
+			expect.Error(q.T, h.Wait(), cause)
+		})
+	}
+}

@@ -67,14 +67,16 @@ func (p *Plan) NeededTimeOrigins() map[*Node]bool {
 	return needed
 }
 
-// AwaitedSources returns the sources for whose discoveries an operator or a sink waits, through their own watermarks or
-// those of an assigner.
-func (p *Plan) AwaitedSources() map[*Node]bool {
-	awaited := map[*Node]bool{}
+// AssignedSources returns the sources whose records reach an assigner among NeededTimeOrigins.
+func (p *Plan) AssignedSources() map[*Node]bool {
+	assigned := map[*Node]bool{}
 	for origin := range p.NeededTimeOrigins() {
+		if !origin.ReplacesEventTime() {
+			continue
+		}
 		for _, source := range origin.Sources() {
-			awaited[source] = true
+			assigned[source] = true
 		}
 	}
-	return awaited
+	return assigned
 }

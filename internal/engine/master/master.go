@@ -118,7 +118,7 @@ type Source struct {
 func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 	m.links.Store(&links)
 	m.enumerators = map[string]*enumerator{}
-	awaited := m.plan.AwaitedSources()
+	needed, assigned := m.plan.NeededTimeOrigins(), m.plan.AssignedSources()
 	for _, s := range m.plan.Stages {
 		n := s.Head()
 		if n.ReplacesEventTime() {
@@ -135,7 +135,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
 			m.enumerators[n.ID].reloadsTables = n.ReloadsTables
 			m.enumerators[n.ID].attempt = m.attempt
-			m.enumerators[n.ID].feedsEventTime = awaited[n]
+			m.enumerators[n.ID].feedsEventTime = needed[n] || assigned[n]
 			m.enumerators[n.ID].discardLabel = m.cfg.Graph.DiscardLabel
 			m.enumerators[n.ID].options = m.cfg.Checkpoint
 			m.enumerators[n.ID].checkpoint = func() { m.requestCheckpoint(m.enumerators[n.ID]) }

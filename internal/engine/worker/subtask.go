@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/internal/base/health"
@@ -224,7 +223,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 			v.LegacyKeys = s.legacyKeys
 			v.RecordNames = s.recordNames
 		})
-		c.AssignerFeedsEventTime = w.assignerFeedsEventTime(n)
+		c.AssignerFeedsEventTime = w.assignedSources[n]
 		c.Frontier = sub.Frontier
 		c.Restarted = cfg.Attempt > 1 || sub.From != nil || sub.Replaces
 		c.ToEnumerator = func(m stage.ReaderMessage) {
@@ -234,15 +233,6 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		}
 	}
 	return c
-}
-
-func (w *Worker) assignerFeedsEventTime(source *graph.Node) bool {
-	for origin := range w.feedsEventTime {
-		if origin.ReplacesEventTime() && slices.Contains(origin.Sources(), source) {
-			return true
-		}
-	}
-	return false
 }
 
 // PostComplete notifies the subtask that a checkpoint is complete. When it returns,

@@ -74,9 +74,11 @@ type Worker struct {
 	limits map[string]*stage.Limit
 	// feedsEventTime holds the time origins of the operators that use event time.
 	feedsEventTime map[*graph.Node]bool
-	timeRoutes     timeRoutes
-	shared         sharedFiles
-	lists          snapshot.ListWriter
+	// assignedSources is the result of graph.Plan.AssignedSources.
+	assignedSources map[*graph.Node]bool
+	timeRoutes      timeRoutes
+	shared          sharedFiles
+	lists           snapshot.ListWriter
 	// packer is nil if each file is stored separately.
 	packer *snapshot.Packer
 	// alignment and gates connect the subtasks that have no Peers.
@@ -102,6 +104,7 @@ func New(c Config) (*Worker, error) {
 	c.LocalCopy.BeginAttempt()
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	w.packer, w.feedsEventTime = newPacker(&c), c.Plan.NeededTimeOrigins()
+	w.assignedSources = c.Plan.AssignedSources()
 	w.restores = newRestoreLimit()
 	w.reader = newRestoreReader(&c)
 	w.lists.Incremental = c.Checkpoint.Incremental && c.Checkpoint.Enabled()

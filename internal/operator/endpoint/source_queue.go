@@ -27,10 +27,13 @@ func (o *sourceOp) declareQueue(q jobcontext.Queue) error {
 	holdsOwnTime := o.strategy.Generates() && c.FeedsEventTime
 	holdsAssigner := o.announce != nil && c.AssignerFeedsEventTime
 	switch delay, ok := q.RedeliveryDelay(); {
-	case !holdsOwnTime && !holdsAssigner:
+	case !holdsOwnTime && !c.AssignerFeedsEventTime:
 	case !ok:
 		return connector.Fatal(errors.New("the messages that the queue repeats after a restart would be late, and be dropped from windows and joins: " +
 			"pass funcsource.RedeliveryDelay with the queue's visibility timeout, or with 0 if the queue repeats them before all newer messages"))
+	case delay > 0 && !holdsOwnTime && !holdsAssigner:
+		return connector.Fatal(errors.New("stream.AssignEventTime cannot wait for the messages that the queue repeats after a restart, " +
+			"because a shuffle precedes it: call it before KeyBy, Rebalance or a change of the parallelism"))
 	case delay > 0 && c.Restarted:
 		limit := o.shared.emitted
 		for _, t := range o.restored.claimed { // A queue has one split.
