@@ -224,9 +224,6 @@ func (d discoverer) reviewTopic(ctx context.Context, topic string, splits map[in
 			continue
 		}
 		lag := review.at.UnixMilli() - s.table.currentAt
-		if lag > minLoadLag.Milliseconds() {
-			policy.warnIfUnknown(ctx, topic)
-		}
 		if lag > policy.retention {
 			review.scanned[s.partition()] = true
 			group.Go(func() (err error) {

@@ -95,7 +95,7 @@ type lateRange struct {
 
 // check runs in each round of the probe.
 func (t *tableReader) check(ctx context.Context, now time.Time) {
-	for topic, ranges := range t.lateRanges(ctx, now) {
+	for topic, ranges := range t.lateRanges(now) {
 		readers, err := locatePartitions(ctx, &t.probe.config.Config, t.probe.client, topic, func(number int32) bool { return ranges[number].of != nil })
 		if err != nil {
 			continue // The probe reports an outage, and its next round tries again.
@@ -103,22 +103,19 @@ func (t *tableReader) check(ctx context.Context, now time.Time) {
 		for _, reader := range readers {
 			late := ranges[reader.split.Partition]
 			if lacks, err := reader.lacksOldOffset(ctx, late.policy, late.from, late.to, now); err == nil {
-				t.settle(ctx, late, lacks)
+				t.applyScan(ctx, late, lacks)
 			}
 		}
 	}
 }
 
 // lateRanges advances all partitions. It returns the ranges that need a scan, by topic and partition.
-func (t *tableReader) lateRanges(ctx context.Context, now time.Time) map[string]map[int32]lateRange {
+func (t *tableReader) lateRanges(now time.Time) map[string]map[int32]lateRange {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	ranges := map[string]map[int32]lateRange{}
 	for _, p := range t.partitions {
 		passed, policy := t.advance(p, now), t.policies[p.Topic]
-		if now.UnixMilli()-p.table.currentAt > minLoadLag.Milliseconds() {
-			policy.warnIfUnknown(ctx, p.Topic)
-		}
 		if p.table.reload != noReload {
 			t.wake() // The probe may have found that the rest has no records.
 		}
@@ -133,8 +130,8 @@ func (t *tableReader) lateRanges(ctx context.Context, now time.Time) map[string]
 	return ranges
 }
 
-// settle applies the result of a scan.
-func (t *tableReader) settle(ctx context.Context, late lateRange, lacks bool) {
+// applyScan applies the result of a scan.
+func (t *tableReader) applyScan(ctx context.Context, late lateRange, lacks bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := late.of
@@ -147,12 +144,15 @@ func (t *tableReader) settle(ctx context.Context, late lateRange, lacks bool) {
 		return
 	}
 	p.doubtful = true
-	if !p.wasCurrent { // A reload would take as long as this load, and so would restart the job forever.
-		health.WarnOnce(ctx, "the table lags behind topic "+p.Topic+" by more than delete.retention.ms, so it may keep deleted rows until the next start; "+
-			"raise that setting or the parallelism")
-		return
+	switch {
+	case p.wasCurrent:
+		t.failure = fmt.Errorf("kafka source: the table has lagged behind %s by more than delete.retention.ms, and compaction may have removed unread tombstones; "+
+			"a restart reloads it", p.partition())
+	case t.probe.config.missing == FailOnMissing: // A reload would take as long as this load, and so would restart the job forever.
+		t.failure = invalid(fmt.Sprintf("kafka source: the load of the table from %s takes longer than delete.retention.ms, so compaction may have removed unread tombstones; "+
+			"raise that setting of the topic, or accept the gap with kafka.OnMissingOffset(kafka.GoToEarliest)", p.partition()))
+	default:
+		health.WarnOnce(ctx, "the table may keep deleted rows of topic "+p.Topic+"; the source continues after a gap, as kafka.OnMissingOffset allows")
 	}
-	t.failure = fmt.Errorf("kafka source: the table has lagged behind %s by more than delete.retention.ms, and compaction may have removed unread tombstones; "+
-		"a restart reloads it", p.partition())
 	t.wake()
 }

@@ -14,8 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/weirstream/weir/internal/base/health"
 )
 
 // This file decides whether a table may have missed a tombstone. That needs two things: the table was not current for
@@ -30,25 +28,23 @@ type cleanupPolicy struct {
 	onlyCompacts bool
 	// retention is the number of milliseconds for which compaction keeps tombstones.
 	retention int64
-	// unknown is the error with which the brokers have refused to describe the topic.
-	unknown error
 }
 
-// cleanupPolicyOf returns only the errors that may pass. After any other, such as a missing permission, the policy is
-// unknown.
+// defaultTombstoneRetention is Kafka's default of delete.retention.ms.
+const defaultTombstoneRetention = 24 * time.Hour
+
+// cleanupPolicyOf returns only the errors that may pass. After any other, such as a missing permission, it assumes that
+// the topic may be compacted, with the default retention of tombstones.
 func cleanupPolicyOf(ctx context.Context, adm *kadm.Client, topic string) (cleanupPolicy, error) {
 	settings, err := topicSettings(ctx, adm, topic)
 	if err != nil && (kerr.IsRetriable(err) || ctx.Err() != nil || isNetworkError(err)) {
 		return cleanupPolicy{}, fmt.Errorf("read the cleanup.policy of topic %s: %w", topic, err)
 	}
-	p := cleanupPolicy{onlyCompacts: settings["cleanup.policy"] == "compact", retention: neverCompacted, unknown: err}
-	if !strings.Contains(settings["cleanup.policy"], "compact") {
-		return p, nil
-	}
-	if retention, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64); err == nil {
+	p := cleanupPolicy{onlyCompacts: settings["cleanup.policy"] == "compact", retention: defaultTombstoneRetention.Milliseconds()}
+	if policy, isKnown := settings["cleanup.policy"]; isKnown && !strings.Contains(policy, "compact") {
+		p.retention = neverCompacted
+	} else if retention, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64); err == nil {
 		p.retention = retention
-	} else {
-		p.unknown = fmt.Errorf("delete.retention.ms: %w", err)
 	}
 	return p, nil
 }
@@ -56,14 +52,6 @@ func cleanupPolicyOf(ctx context.Context, adm *kadm.Client, topic string) (clean
 func isNetworkError(err error) bool {
 	_, isNet := errors.AsType[net.Error](err)
 	return isNet || errors.Is(err, io.EOF)
-}
-
-// warnIfUnknown is called for a table that has been behind.
-func (p cleanupPolicy) warnIfUnknown(ctx context.Context, topic string) {
-	if p.unknown != nil {
-		health.WarnOnce(ctx, fmt.Sprintf("the source cannot check whether the table has missed deletions; "+
-			"allow DescribeConfigs on the topic %s: %v", topic, p.unknown))
-	}
 }
 
 // lacksOldOffset reports whether compaction has removed an offset in [from, to) that may have been an expired tombstone.
