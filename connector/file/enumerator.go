@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -182,7 +183,7 @@ func (e *enumerator) discovered(result any, err error) error {
 		return err
 	}
 	e.seen.first = newFirstListing(e.config, quiet)
-	e.warnIfNothing(quiet)
+	e.logIfNothing(quiet)
 	e.enqueue(quiet)
 	return e.open()
 }
@@ -200,11 +201,16 @@ func (e *enumerator) open() error {
 	return e.serveQueue()
 }
 
-// warnIfNothing warns if the job's first listing has no file.
-func (e *enumerator) warnIfNothing(found []Info) {
-	if len(found) == 0 && !e.started {
-		e.ctx.Logger().Warn("file source found no files", "where", e.config.withStorage(e.config.where()))
+// logIfNothing logs that the job's first listing has no file. That is usual for a watched folder.
+func (e *enumerator) logIfNothing(found []Info) {
+	if len(found) > 0 || e.started {
+		return
 	}
+	level := slog.LevelWarn
+	if e.config.every > 0 {
+		level = slog.LevelInfo
+	}
+	e.ctx.Logger().Log(e.ctx.Context(), level, "file source found no files", "where", e.config.withStorage(e.config.where()))
 }
 
 // relisted handles the listing of a restored bounded source, which only looks for changes. If the listing has

@@ -36,7 +36,7 @@ func (e *enumerator) scanned(l listing) error {
 		return err
 	}
 	e.seen.first, e.seen.lacksNotes = firstListing{}, false
-	e.warnIfNothing(l.files)
+	e.logIfNothing(l.files)
 	e.enqueue(e.take(s))
 	if len(l.files) > 0 { // An empty listing may come from a volume that is not mounted yet.
 		e.seen.forgotten = nil
