@@ -3,6 +3,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -25,6 +26,7 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/testutil/goldenlist"
 )
 
@@ -85,25 +87,131 @@ func putFile(t *testing.T, path, content string) {
 
 var probeRoutes = []string{"GET /healthz", "GET /readyz", "GET /metrics"}
 
+// routeList collects the patterns that a server registers.
+type routeList []string
+
+func (l *routeList) Handle(pattern string, _ http.Handler) { *l = append(*l, pattern) }
+
 func TestEveryRouteNeedsTheToken(t *testing.T) {
 	public := append([]string{"GET /{$}", "GET /assets/"}, probeRoutes...)
-	routes := append(goldenlist.Lines(t, "routes.txt"), public...)
-	serving(t, "", []string{"WEIR_HTTP_TOKEN=" + testToken}, func(e discovery.Entry) {
-		fill := strings.NewReplacer("{job}", e.ID, "{trigger}", e.ID, "{$}", "")
-		for _, route := range routes {
-			method, path, _ := strings.Cut(fill.Replace(route), " ")
-			for _, token := range []string{"", testToken + "x"} {
-				code, challenge, doc := ask(t, method, e.URL+path, token)
-				refused := code == http.StatusUnauthorized && strings.HasPrefix(challenge, "Bearer ") && len(doc.Errors) == 1
-				if refused == slices.Contains(public, route) {
-					t.Errorf("%s with the token %q: %d, %q, %q", route, token, code, challenge, doc.Errors)
+	routes := routeList(slices.Concat(public, goldenlist.Lines(t, "routes.txt"), []string{"GET /unknown", "POST /metrics"}))
+	api := server.New(server.Config{})
+	defer api.Close()
+	api.Register(&routes)
+	slices.Sort(routes)
+	routes = slices.Compact(routes)
+	for _, args := range []string{"", "--http 0.0.0.0:0", "-Dhttp.token=" + testToken} {
+		output := serving(t, args, nil, func(e discovery.Entry) {
+			valid := cmp.Or(e.Token, testToken)
+			fill := strings.NewReplacer("{job}", e.ID, "{trigger}", e.ID, "{$}", "")
+			for _, route := range routes {
+				method, path, _ := strings.Cut(fill.Replace(route), " ")
+				for _, token := range []string{"", valid + "x"} {
+					code, challenge, doc := ask(t, method, e.URL+path, token)
+					refused := code == http.StatusUnauthorized && strings.HasPrefix(challenge, "Bearer ") && len(doc.Errors) == 1
+					if refused == slices.Contains(public, route) {
+						t.Errorf("%s: %s with the token %q: %d, %q, %q", args, route, token, code, challenge, doc.Errors)
+					}
 				}
 			}
+			wantAllRoutes(t, e.URL, valid)
+		})
+		if strings.Contains(output, "level=WARN") {
+			t.Errorf("%s: %s", args, output)
 		}
-		if code, _, _ := ask(t, "GET", e.URL+"/jobs", testToken); code != http.StatusOK {
-			t.Errorf("with the token: %d", code)
+	}
+}
+
+// wantAllRoutes checks that a token gives access to the status and to the routes for records and profiles. Those get
+// an invalid parameter, so that they answer at once.
+func wantAllRoutes(t *testing.T, url, token string) {
+	t.Helper()
+	for path, want := range map[string]int{
+		"/jobs": http.StatusOK, "/weir/sample?wait=x": http.StatusBadRequest, "/weir/profile?duration=x": http.StatusBadRequest,
+		"/weir/state/x?wait=x": http.StatusBadRequest, "/weir/state/x/rows?wait=x": http.StatusBadRequest,
+	} {
+		if code, _, doc := ask(t, "GET", url+path, token); code != want {
+			t.Errorf("%s: %d %q", path, code, doc.Errors)
 		}
-	})
+	}
+}
+
+func TestOnlyATerminalShowsTheGeneratedToken(t *testing.T) {
+	dirs := []string{filepath.Join(t.TempDir(), "run")}
+	tokens := map[string]bool{}
+	for _, tc := range []struct {
+		args, variable string
+		width          int
+		shown          bool
+	}{
+		{width: 80, shown: true},
+		{},
+		{args: "--output json"},
+		{args: "--log-format json", width: 80},
+		{args: "--quiet", width: 80},
+		{variable: "CI=true", width: 80},
+	} {
+		var entry discovery.Entry
+		h := newHarness(buildPipe, reach(func(context.Context, *fakeEngine) error {
+			entry, _ = found(t, dirs)
+			return nil
+		}))
+		h.http, h.runtimeDirs, h.environ = "127.0.0.1:0", dirs, strings.Fields(tc.variable)
+		h.width = func() int { return tc.width }
+		code := h.run(strings.Fields("run --log-level debug " + tc.args))
+		output, shown := h.out.String()+h.err.String(), false
+		if before, after, ok := strings.Cut(output, "test-job: dashboard at "+entry.URL+"/#token="+entry.Token+"\n"); ok {
+			output, shown = before+after, true
+		}
+		if code != exitDone || shown != tc.shown || strings.Contains(output, entry.Token) {
+			t.Errorf("%+v: exit code %d, link shown: %t: %s", tc, code, shown, output)
+		}
+		tokens[entry.Token] = true
+	}
+	if len(tokens) != 1 {
+		t.Errorf("restarts have changed the token: %v", tokens)
+	}
+}
+
+func TestEmbeddedJobAlwaysHasAToken(t *testing.T) {
+	notADirectory := filepath.Join(t.TempDir(), "file")
+	putFile(t, notADirectory, "")
+	for _, tc := range []struct{ name, dir, configured string }{
+		{"generated", t.TempDir(), ""},
+		{"no writable directory", notADirectory, ""},
+		{"configured", t.TempDir(), testToken},
+	} {
+		t.Setenv("XDG_RUNTIME_DIR", tc.dir)
+		t.Setenv("TMPDIR", tc.dir)
+		opts := []Option{WithHTTP("0")}
+		if tc.configured != "" {
+			opts = append(opts, WithOption(config.HTTPToken, tc.configured))
+		}
+		h, err := Start(t.Context(), "j", buildEndless, append(opts, WithOption("execution.checkpointing.interval", "0"))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		url, token, _ := strings.Cut(h.DashboardLink(), "#token=")
+		url = strings.TrimSuffix(url, "/")
+		if (token == "") == (tc.configured == "") {
+			t.Errorf("%s: the link is %s", tc.name, h.DashboardLink())
+		}
+		if code, _, _ := ask(t, "GET", url+"/weir/state/people/rows", ""); code != http.StatusUnauthorized {
+			t.Errorf("%s: without the token: %d", tc.name, code)
+		}
+		wantAllRoutes(t, url, cmp.Or(token, tc.configured))
+		h.Cancel()
+		if err := h.Wait(); !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: %v", tc.name, err)
+		}
+	}
+}
+
+func TestAuthenticationOff(t *testing.T) {
+	output := serving(t, "-Dhttp.authentication=none --http 127.0.0.1:0", nil, func(e discovery.Entry) { wantAllRoutes(t, e.URL, "") })
+	if strings.Contains(output, "level=WARN") {
+		t.Error(output)
+	}
 }
 
 func TestTokenFileRotates(t *testing.T) {
@@ -151,6 +259,8 @@ func TestBrokenProtectionStopsTheStart(t *testing.T) {
 		"WEIR_HTTP_TOKEN_FILE=lines":                                   "printable ASCII",
 		"WEIR_HTTP_TLS_KEY=empty":                                      "http.tls.key needs http.tls.certificate",
 		"WEIR_HTTP_TLS_CERTIFICATE=empty;WEIR_METRICS_ADDRESS=0":       "load the certificate empty",
+		"WEIR_HTTP_AUTHENTICATION=none;WEIR_HTTP_ADDRESS=0.0.0.0:0":    "allowed only on the loopback interface",
+		"WEIR_HTTP_AUTHENTICATION=none;WEIR_HTTP_TOKEN=" + testToken:   "contradicts http.token",
 		"WEIR_METRICS_ADDRESS=nine":                                    `metrics: invalid address "nine"`,
 	} {
 		h := newHarness(buildPipe, reach(finish))
@@ -173,7 +283,7 @@ func TestTokenIsNeverShown(t *testing.T) {
 		}
 	}
 	for _, key := range accessKeys {
-		setting := []config.Entry{{Key: key, Text: "x"}}
+		setting := []config.Entry{{Key: key, Text: config.AuthenticationNone}} // It is valid for each key.
 		j, err := prepare("j", buildPipe, settings{shippedEnviron: setting, onFlink: true})
 		if err != nil {
 			t.Fatal(err)
@@ -186,23 +296,6 @@ func TestTokenIsNeverShown(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), "serves no HTTP") {
 			t.Errorf("%s as a flag: %v", key, err)
-		}
-	}
-}
-
-func TestExposedWithoutToken(t *testing.T) {
-	for args, exposed := range map[string]bool{"--http 0.0.0.0:0": true, "--http 0.0.0.0:0 -Dhttp.token=" + testToken: false, "--metrics 0.0.0.0:0": false} {
-		var url string
-		output := serving(t, args, nil, func(e discovery.Entry) {
-			url = e.URL
-			for _, path := range []string{"/weir/sample?wait=x", "/weir/state/x?wait=x", "/weir/state/x/rows?wait=x", "/weir/profile?duration=x"} {
-				if code, _, doc := ask(t, "GET", e.URL+path, testToken); (code == http.StatusForbidden) != exposed {
-					t.Errorf("%s: %s: %d %q", args, path, code, doc.Errors)
-				}
-			}
-		})
-		if strings.Contains(output, "NO AUTHENTICATION") != exposed || !strings.Contains(output, "dashboard="+url+"/\n") {
-			t.Errorf("%s: %s", args, output)
 		}
 	}
 }
@@ -266,7 +359,9 @@ func TestTLS(t *testing.T) {
 			}
 			return err
 		}
-		withCA := func(file string) error { return query(rest.NewJobClient(e.URL, rest.Credentials{CAFile: file})) }
+		withCA := func(file string) error {
+			return query(rest.NewJobClient(e.URL, rest.Credentials{CAFile: file, Token: func() (string, error) { return e.Token, nil }}))
+		}
 		if err := errors.Join(withCA("ca.crt"), query(e.Client(rest.Credentials{}))); err != nil || !strings.HasPrefix(e.URL, "https://") {
 			t.Errorf("%s: %v", e.URL, err)
 		}

@@ -60,6 +60,9 @@ func (p *program) runJob(inv *invocation) int {
 		p.report("the job cannot start", err)
 		return exitFailed
 	}
+	if link := x.dashboardLink(); link != "" && p.showsLink(inv) {
+		screen.say(p.name, slog.LevelInfo, "dashboard at "+link)
+	}
 	shown := newReporter(p.name, x, screen)
 	if inv.output == "json" {
 		shown.json = p.stdout
@@ -166,6 +169,14 @@ func (p *program) live(inv *invocation, j *job) bool {
 		}
 	}
 	return !slices.ContainsFunc(j.graph.Nodes, func(n *graph.Node) bool { return n.Kind == "print" })
+}
+
+// showsLink reports whether to show the dashboard's link, which may hold the token. Standard error must be a terminal
+// that a person reads. A JSON log and the terminal of a CI system are usually recorded.
+func (p *program) showsLink(inv *invocation) bool {
+	terminal := p.width != nil && p.width() > 0
+	recorded := p.jsonLog || slices.Contains(p.environ, "CI=true") || slices.Contains(p.environ, "CI=1")
+	return terminal && !recorded && !inv.quiet
 }
 
 func (j *job) logLevel() (level slog.Level) {

@@ -49,7 +49,7 @@ func found(t *testing.T, dirs []string) (discovery.Entry, *rest.Client) {
 	if err != nil || len(jobs) != 1 {
 		t.Fatalf("found %v, %v", jobs, err)
 	}
-	c, err := rest.NewClient(jobs[0].URL)
+	c, err := jobs[0].Client(rest.Credentials{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,19 +99,9 @@ func TestCancelledBoundedJobReportsNoSuccess(t *testing.T) {
 }
 
 func TestRunCancelledOverHTTP(t *testing.T) {
-	var url string
-	log := slog.New(slog.DiscardHandler)
-	free, err := listen("0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	url = free.Addr().String()
-	free.Close()
+	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
 	maker := reach(func(ctx context.Context, _ *fakeEngine) error {
-		c, err := rest.NewClient(url)
-		if err != nil {
-			t.Fatal(err)
-		}
+		_, c := found(t, userRuntimeDirs()[:1])
 		doc, err := c.Jobs(ctx)
 		if err == nil {
 			err = c.Cancel(context.WithoutCancel(ctx), doc.Jobs[0].ID)
@@ -122,7 +112,7 @@ func TestRunCancelledOverHTTP(t *testing.T) {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
-	o := collectOptions([]Option{WithHTTP(url), WithLogger(log), WithOption(config.RestartType, config.RestartNone)})
+	o := collectOptions([]Option{WithHTTP("0"), WithOption(config.RestartType, config.RestartNone)})
 	if err := run(t.Context(), "j", buildPipe, o, maker); !errors.Is(err, ErrCanceled) {
 		t.Errorf("got %v", err)
 	}

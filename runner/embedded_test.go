@@ -46,6 +46,7 @@ func TestRealJob(t *testing.T) {
 }
 
 func TestRealJobInsideAProgram(t *testing.T) {
+	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
 	sink := collect.New[int]()
 	registry := prometheus.NewRegistry()
 	var log strings.Builder

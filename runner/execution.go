@@ -193,9 +193,13 @@ func newExecution(name string, build func(*stream.Job), o options, newEngine eng
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
+	var runtimeDirs []string
+	if j.generatesToken() { // The weir command has no other way to learn that token.
+		runtimeDirs = userRuntimeDirs()
+	}
 	x, err := j.start(startOptions{
 		logger: logger, registerer: o.registerer, reset: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss,
-		newEngine: newEngine, services: o.services,
+		newEngine: newEngine, services: o.services, runtimeDirs: runtimeDirs,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", name, redact.Error(err))

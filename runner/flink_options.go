@@ -69,7 +69,7 @@ func clusterPath(path string) (string, error) {
 // accessKeys control access to the job's HTTP servers. A job on Flink has none, so they are never
 // shipped, which keeps the token out of the jar.
 var accessKeys = []string{
-	config.HTTPToken, config.HTTPTokenFile, config.HTTPCertificate, config.HTTPKey, config.HTTPSavepointDirs, config.MetricsAddress,
+	config.HTTPAuthentication, config.HTTPToken, config.HTTPTokenFile, config.HTTPCertificate, config.HTTPKey, config.HTTPSavepointDirs, config.MetricsAddress,
 }
 
 // shippedOptions returns the options that a child cannot derive from the job's code. It refuses a

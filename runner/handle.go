@@ -76,6 +76,11 @@ func (h *Handle) Done() <-chan struct{} { return h.done }
 // ended.
 func (h *Handle) Status() embedded.Status { return h.x.engine.Status() }
 
+// DashboardLink returns a link that opens the job's dashboard, or "" if the job serves none; see [WithHTTP]. If the
+// job has generated its token, the link contains it and allows everything, so do not log it. A configured token is
+// left out, and the page asks for it.
+func (h *Handle) DashboardLink() string { return h.x.dashboardLink() }
+
 // WaitRunning blocks until the job has chosen its restore point and started its subtasks, which may
 // still be loading their state. If the job ends first, the error wraps [ErrEnded] and the job's
 // error. If ctx ends first, it returns the cause of ctx.

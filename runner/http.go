@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,8 +34,6 @@ const (
 	// linger is how long the server keeps running after the job ends, so that clients can fetch the
 	// results of their operations, such as a stop with a savepoint.
 	linger = 5 * time.Second
-	// shortToken is the length below which a token causes a warning.
-	shortToken = 16
 )
 
 // jobAPI holds the HTTP servers of a running job and the job's discovery entry.
@@ -45,11 +41,16 @@ type jobAPI struct {
 	// control serves http.address, and rest is its REST API. Both are nil if that server is off.
 	control *server.Endpoint
 	rest    *server.Server
+	// link opens the dashboard. It may hold the token, so it must not be logged.
+	link string
 	// metrics serves metrics.address, or is nil.
 	metrics *server.Endpoint
 	// withdraw removes the discovery entry. It is nil if the job has none.
 	withdraw func() error
 }
+
+// userRuntimeDirs returns the directories in which the jobs of the current user register.
+func userRuntimeDirs() []string { return discovery.Dirs(os.Getenv("XDG_RUNTIME_DIR")) }
 
 // serves reports whether the option with this key holds an address to listen at. A dry run leaves
 // the addresses to the production job.
@@ -87,7 +88,7 @@ func (j *job) serveAPI(x *execution, s startOptions, metrics prometheus.Gatherer
 // serveControl adds the REST API and the dashboard to mux, and serves it at http.address. It starts
 // nothing if no address is configured and no port is available.
 func (j *job) serveControl(a *jobAPI, x *execution, s startOptions, mux *http.ServeMux) error {
-	access, certificate, err := j.access(s.logger)
+	access, err := j.access(s.runtimeDirs, s.logger)
 	if err != nil {
 		return err
 	}
@@ -102,57 +103,27 @@ func (j *job) serveControl(a *jobAPI, x *execution, s startOptions, mux *http.Se
 	if err != nil {
 		return err
 	}
-	exposed := access.Token == nil && !server.IsLoopback(listener)
+	if err := j.checkExposure(access, listener); err != nil {
+		return errors.Join(err, listener.Close())
+	}
 	a.rest = server.New(server.Config{
 		Job: x.engine, Cancel: x.cancel, Checkpoints: j.checkpoints(), StateBackend: j.text(config.StateBackend), Version: buildinfo.Read().Weir, Logger: s.logger,
-		RuntimeDirs: s.runtimeDirs, Recorder: x.recorder, Inspection: !exposed, Token: access.Token, SavepointDirs: j.values.SavepointDirs(),
+		RuntimeDirs: s.runtimeDirs, Recorder: x.recorder, Token: access.Token, SavepointDirs: j.values.SavepointDirs(),
 	})
 	a.rest.Register(mux)
 	dashboard.Register(mux)
-	a.control = server.Serve(listener, mux, access, s.logger)
+	a.control = server.Serve(listener, mux, access.Access, s.logger)
+	a.link = dashboard.Link(a.url(), access.generated)
 	s.logger.Info("listening", "url", a.url(), "id", a.rest.ID(), "dashboard", a.url()+"/")
-	if exposed {
-		s.logger.Warn("NO AUTHENTICATION: anyone who can reach "+addr.Text+" can stop the job, and write and delete savepoints. "+
-			"Record samples and profiles are disabled. Set http.token-file or http.token (WEIR_HTTP_TOKEN), or expose only metrics and probes with --metrics",
-			"set_by", addr.Origin.String())
-	}
 	if len(s.runtimeDirs) > 0 {
 		a.withdraw, err = discovery.Announce(s.runtimeDirs, discovery.Entry{
-			Job: j.graph.Job, ID: a.rest.ID(), URL: a.url(), Certificate: certificate, PID: os.Getpid(), Started: time.Now(),
+			Job: j.graph.Job, ID: a.rest.ID(), URL: a.url(), Certificate: access.certificateFile, Token: access.generated, PID: os.Getpid(), Started: time.Now(),
 		})
 		if err != nil {
-			s.logger.Warn("cannot register the job for discovery: the weir command needs --address", "url", a.url(), "error", err)
+			s.logger.Warn("cannot register the job for discovery: the weir command needs --address and a configured token", "url", a.url(), "error", err)
 		}
 	}
 	return nil
-}
-
-// access loads the token and the certificate. certificate is the absolute path of the
-// certificate's file, or "" without TLS.
-func (j *job) access(log *slog.Logger) (a server.Access, certificate string, err error) {
-	failed := func(key string, err error) (server.Access, string, error) {
-		return server.Access{}, "", fmt.Errorf("%s: %s: %w", j.values.Value(key).Origin, key, err)
-	}
-	if token := j.text(config.HTTPToken); token != "" {
-		a.Token = func() string { return token }
-	}
-	if path := j.text(config.HTTPTokenFile); path != "" {
-		if a.Token, err = server.TokenFromFile(path, log); err != nil {
-			return failed(config.HTTPTokenFile, err)
-		}
-	}
-	if a.Token != nil && len(a.Token()) < shortToken {
-		log.Warn(fmt.Sprintf("the HTTP token has fewer than %d characters, so it may be guessed: create one with openssl rand -hex 32", shortToken))
-	}
-	if path := j.text(config.HTTPCertificate); path != "" {
-		if certificate, err = filepath.Abs(path); err == nil {
-			a.Certificate, err = server.CertificateFromFiles(path, cmp.Or(j.text(config.HTTPKey), path), log)
-		}
-		if err != nil {
-			return failed(config.HTTPCertificate, err)
-		}
-	}
-	return a, certificate, nil
 }
 
 // url returns the URL at which this machine can reach the REST API, or "" if the job serves only
@@ -162,6 +133,14 @@ func (a *jobAPI) url() string {
 		return ""
 	}
 	return a.control.URL()
+}
+
+// dashboardLink returns a link that opens the dashboard, or "" if the job serves none.
+func (x *execution) dashboardLink() string {
+	if x.api == nil {
+		return ""
+	}
+	return x.api.link
 }
 
 // close removes the discovery entry, waits up to linger for clients to fetch their results, and

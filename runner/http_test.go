@@ -59,7 +59,7 @@ func TestProbesFollowTheJob(t *testing.T) {
 		e.opts.OnEvent(embedded.Event{Kind: embedded.Failed})
 		expect("/readyz", 503, "restarting")
 		expect("/metrics", 200, "answer 42")
-		expect("/other", 404, "")
+		expect("/other", 401, "requires a token")
 		return nil
 	})
 	j, err := prepare("j", buildPipe, settings{calls: []config.Entry{{Key: config.HTTPAddress, Text: ":0"}}})

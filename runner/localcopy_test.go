@@ -181,7 +181,7 @@ func (j *copiedJob) prober(h *Handle) func(path string, code int, text string) {
 func TestARefusalFailsOnlyTheProbeThatAsksForIt(t *testing.T) {
 	withCopiedJobs(t, func(j *copiedJob) {
 		j.checkpoint(j.start(j.TempDir(), WithStandby()))
-		answers := j.prober(j.start(j.TempDir(), WithStandby(), WithHTTP("127.0.0.1:0"),
+		answers := j.prober(j.start(j.TempDir(), WithStandby(), WithHTTP("127.0.0.1:0"), WithOption("http.token", "a-token-for-the-tests"),
 			WithOption("pipeline.max-parallelism", "3")))
 		answers("/readyz?standby=true&warm=true&compatible=true", 503, "max parallelism is set to 3")
 		answers("/readyz?standby=true&warm=true", 200, "standing by")
@@ -194,7 +194,7 @@ func TestAWarmStandbyTakesOverFromItsCopy(t *testing.T) {
 		leader := j.start(j.TempDir(), WithStandby())
 		dir, m := j.checkpoint(leader)
 		release, registry := j.holdReads(), prometheus.NewRegistry()
-		standby := j.start(j.TempDir(), WithStandby(), WithHTTP("127.0.0.1:0"), WithRegisterer(registry))
+		standby := j.start(j.TempDir(), WithStandby(), WithHTTP("127.0.0.1:0"), WithOption("http.token", "a-token-for-the-tests"), WithRegisterer(registry))
 		answers := j.prober(standby)
 		answers("/readyz?standby=true&warm=true", 503, "standing by\nthe local copy is not warm: it lacks")
 		answers("/readyz?standby=true", 200, "standing by")

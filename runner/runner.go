@@ -19,7 +19,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/internal/control/config"
-	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -43,7 +42,9 @@ import (
 //
 // By default a running job serves its dashboard and its REST API on the loopback interface, so that
 // the weir command can find it, take savepoints, and stop or cancel it. The --http flag changes the
-// address or disables the server. docs/operate/security.md explains how to protect the server.
+// address or disables the server. The server requires a token. Unless one is configured, the job
+// generates it, the weir command finds it, and a terminal shows a link to the dashboard with it; see
+// docs/operate/security.md.
 func Main(name string, build func(*stream.Job), opts ...Option) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -51,7 +52,7 @@ func Main(name string, build func(*stream.Job), opts ...Option) {
 		name: name, build: build, opts: collectOptions(opts),
 		environ: os.Environ(), stdout: os.Stdout, stderr: os.Stderr,
 		signals: signals, width: stderrWidth, newEngine: newEmbedded,
-		http: defaultHTTP, runtimeDirs: discovery.Dirs(os.Getenv("XDG_RUNTIME_DIR")),
+		http: defaultHTTP, runtimeDirs: userRuntimeDirs(),
 		stdin: os.Stdin, leadingArgs: leadingArgs(startArgs, os.Args[1:]), redirectLogs: redirectDefaultLogs,
 	}
 	os.Exit(p.run(os.Args[1:]))
@@ -183,10 +184,13 @@ func WithStorage(schemes ...storage.Scheme) Option {
 func WithAcceptLoss(snapshot int64) Option { return func(o *options) { o.acceptLoss = snapshot } }
 
 // WithHTTP serves the dashboard, the REST API, /healthz, /readyz and /metrics at addr while the job
-// runs. addr is HOST:PORT, or a port alone for the loopback interface. Anyone who can reach the port
-// can stop the job, unless the option http.token or http.token-file is set. [Run] reads
-// WEIR_HTTP_TOKEN only with [WithEnvironment]. To serve only the probes and the metrics, use
-// WithOption("metrics.address", addr) instead.
+// runs. addr is HOST:PORT, or a port alone for the loopback interface. To serve only the probes and
+// the metrics, use WithOption("metrics.address", addr) instead.
+//
+// The REST API requires the token of the option http.token or http.token-file. [Run] reads
+// WEIR_HTTP_TOKEN only with [WithEnvironment]. Without these options, the job generates a token and
+// stores it in $XDG_RUNTIME_DIR/weir or in the temporary directory, where only the current user can
+// read it. The weir command then finds the job and its token; see also [Handle.DashboardLink].
 func WithHTTP(addr string) Option {
 	return func(o *options) { o.set(config.HTTPAddress, addr, "runner.WithHTTP") }
 }

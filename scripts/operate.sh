@@ -36,7 +36,10 @@ wait "$!" || fail "the stopped job ended with $?"
 # with another parallelism and backend.
 job --checkpoint-dir "$work/here"
 url=$(weir list --output json | grep -o 'http://[^"]*')
-[[ "$(curl -fsS "$url/jobs/overview")" == *'"name":"logfiles"'* ]] || fail "no response over HTTP"
+[ "$(curl -sS -o /dev/null -w '%{http_code}' "$url/jobs/overview")" = 401 ] || fail "the job answers without its token"
+token=$(< "$XDG_RUNTIME_DIR/weir/logfiles.token")
+[ "$(weir dashboard logfiles)" = "$url/#token=$token" ] || fail "the dashboard's link lacks the token"
+[[ "$(curl -fsS -H "Authorization: Bearer $token" "$url/jobs/overview")" == *'"name":"logfiles"'* ]] || fail "no response over HTTP"
 weir cancel logfiles
 wait "$!" || fail "the cancelled job ended with $?"
 mv "$stopped" "$work/moved"

@@ -66,7 +66,7 @@ func main() {
 		s.options = append(s.options, runner.WithOption(key, value))
 		return nil
 	})
-	flag.Func("http", "`address` of the dashboard", func(address string) error {
+	flag.Func("http", "`address` of the dashboard; weir dashboard prints its link", func(address string) error {
 		s.options = append(s.options, runner.WithHTTP(address))
 		return nil
 	})

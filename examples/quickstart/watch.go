@@ -10,8 +10,11 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/term"
 
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -63,6 +66,7 @@ func (s *scenario) runLive(ctx context.Context, work string) error {
 	lasting := context.WithoutCancel(ctx) // The end of ctx would cancel the job without a final snapshot.
 	running, err := runner.Start(lasting, "quickstart", func(s *stream.Job) { j.buildWith(s, liveTiming) },
 		runner.WithParallelism(s.options.parallelism), runner.WithHTTP(addr), runner.WithOption("execution.checkpointing.dir", work),
+		runner.WithEnvironment(os.Environ()),
 		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))))
 	if err != nil {
 		return err
@@ -70,7 +74,7 @@ func (s *scenario) runLive(ctx context.Context, work string) error {
 	// If the job fails to start, Stop returns the cause.
 	if running.WaitRunning(ctx) == nil {
 		s.logf("job        running with parallelism %d on %d clicks per second; press Ctrl-C to stop", s.options.parallelism, liveRate)
-		s.logf("dashboard  http://%s/", addr)
+		s.showDashboard(running.DashboardLink())
 		err = s.feedAndShow(ctx, running.Done())
 	}
 	switch stopErr := running.Stop(lasting); {
@@ -82,6 +86,17 @@ func (s *scenario) runLive(ctx context.Context, work string) error {
 		s.logf("job        stopped")
 	}
 	return err
+}
+
+// showDashboard prints the link to the dashboard. Only a terminal gets the token in it, because other output may be a log.
+func (s *scenario) showDashboard(link string) {
+	address, _, hasToken := strings.Cut(link, "#")
+	if !hasToken || term.IsTerminal(int(os.Stdout.Fd())) {
+		s.logf("dashboard  %s", link)
+		return
+	}
+	s.logf("dashboard  %s", address)
+	s.logf("token      for a link that signs in, run: go run ./cmd/weir dashboard quickstart")
 }
 
 // dashboardAddress returns the loopback address with the given port if it is free, and otherwise with

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"flag"
 	"io"
@@ -13,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -22,11 +25,21 @@ func TestWatchRunsUntilInterrupted(t *testing.T) {
 		t.Skip("runs a child process")
 	}
 	t.Parallel()
+	t.Run("generated token", func(t *testing.T) { watchWithToken(t, "") })
+	t.Run("configured token", func(t *testing.T) { watchWithToken(t, "a-token-from-the-environment") })
+}
+
+// watchWithToken runs --watch with a token in the environment, or with none if token is "".
+func watchWithToken(t *testing.T, token string) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	temp := t.TempDir()
+	temp, runtimeDir := t.TempDir(), t.TempDir()
 	cmd := exec.CommandContext(ctx, os.Args[0], "--watch", "--port", "0")
-	cmd.Env, cmd.Stderr = append(os.Environ(), "TMPDIR="+temp), t.Output()
+	cmd.Env, cmd.Stderr = append(os.Environ(), "TMPDIR="+temp, "XDG_RUNTIME_DIR="+runtimeDir), t.Output()
+	if token != "" {
+		cmd.Env = append(cmd.Env, "WEIR_HTTP_TOKEN="+token)
+	}
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -60,6 +73,16 @@ func TestWatchRunsUntilInterrupted(t *testing.T) {
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		t.Errorf("the job answers %s, want that it is ready", resp.Status)
+	}
+	entry := discovery.At(discovery.Dirs(runtimeDir)[:1], url)
+	for sent, valid := range map[string]bool{"wrong": false, cmp.Or(token, entry.Token): true} {
+		client, err := rest.NewJobClient(url, rest.Credentials{Token: func() (string, error) { return sent, nil }})
+		if err == nil {
+			_, err = client.Jobs(ctx)
+		}
+		if (err == nil) != valid {
+			t.Errorf("with the token %q: %v", sent, err)
+		}
 	}
 
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {

@@ -12,19 +12,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func TestFailedRecordIsProtectedLikeSamples(t *testing.T) {
+func TestFailedRecordIsOnlyInWeirsOwnRoutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const content = "confidential"
 		i := inspect(t, func(j *stream.Job) {
 			stream.To(stream.Map(stream.FromSlice(j, "in", []string{content}), func(string) int { panic("refused") }), "out", connector.Discard[int]())
 		})
 		synctest.Wait()
-		for _, allowed := range []bool{false, true} {
-			i.server.Inspection = allowed
-			for route, want := range map[string]bool{"/weir/status": allowed, "/weir/attempts": allowed, "/jobs/" + i.server.id + "/exceptions": false} {
-				if body := i.start(t.Context(), route)(http.StatusOK); strings.Contains(body, content) != want {
-					t.Errorf("%s, samples allowed: %v: %s", route, allowed, body)
-				}
+		for route, want := range map[string]bool{"/weir/status": true, "/weir/attempts": true, "/jobs/" + i.server.id + "/exceptions": false} {
+			if body := i.start(t.Context(), route)(http.StatusOK); strings.Contains(body, content) != want {
+				t.Errorf("%s: %s", route, body)
 			}
 		}
 	})

@@ -37,9 +37,6 @@ func (p parameter) of(r *http.Request) (int, error) {
 }
 
 func (s *Server) sample(r *http.Request) (any, error) {
-	if !s.Inspection {
-		return nil, inspectionRefused("samples of records")
-	}
 	const edgeHint = "use the id of an edge in GET /weir/status"
 	edge := r.URL.Query().Get("edge")
 	if edge == "" {
@@ -69,9 +66,6 @@ func (s *Server) sample(r *http.Request) (any, error) {
 }
 
 func (s *Server) profile(r *http.Request) (any, error) {
-	if !s.Inspection {
-		return nil, inspectionRefused("CPU profiles")
-	}
 	duration, err := profileDuration.of(r)
 	if err != nil {
 		return nil, err
@@ -93,11 +87,6 @@ func (s *Server) profile(r *http.Request) (any, error) {
 		return nil, httpErrorf(http.StatusConflict, "%v, for another client or for the program itself, and only one can run at a time: try again when it has ended", err)
 	}
 	return doc, err
-}
-
-func inspectionRefused(what string) error {
-	return httpErrorf(http.StatusForbidden, "the job does not serve %s, because other machines can reach it without a token: "+
-		"set a token with WEIR_HTTP_TOKEN, or listen on the loopback interface", what)
 }
 
 // inspectionContext returns a context that ends when the client disconnects, or when Linger or Close

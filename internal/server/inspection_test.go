@@ -46,7 +46,7 @@ func inspect(t *testing.T, build func(*stream.Job)) *inspected {
 		defer close(ended)
 		_ = job.Run(ctx) // The test cancels the job.
 	}()
-	i := &inspected{T: t, server: New(Config{Job: job, Recorder: recorder, Inspection: true}), mux: http.NewServeMux(), stop: func() { cancel(); <-ended }}
+	i := &inspected{T: t, server: New(Config{Job: job, Recorder: recorder}), mux: http.NewServeMux(), stop: func() { cancel(); <-ended }}
 	i.server.Register(i.mux)
 	t.Cleanup(i.server.Close)
 	t.Cleanup(i.stop)
@@ -137,10 +137,6 @@ func TestInspectionErrors(t *testing.T) {
 		i.stop()
 		i.wantError("/weir/sample?edge=out:0", http.StatusConflict, "not running")
 		i.wantError("/weir/profile", http.StatusConflict, "has ended")
-		i.server.Inspection = false
-		for _, target := range []string{"/weir/sample?edge=out:0", "/weir/profile"} {
-			i.wantError(target, http.StatusForbidden, "WEIR_HTTP_TOKEN, or listen on the loopback interface")
-		}
 	})
 }
 
@@ -196,7 +192,7 @@ func TestProfileWhileTheProfilerIsInUse(t *testing.T) {
 	if pprof.StartCPUProfile(io.Discard) == nil { // With -cpuprofile it is already in use.
 		defer pprof.StopCPUProfile()
 	}
-	h := newHarness(t, func(c *Config) { c.Inspection = true })
+	h := newHarness(t)
 	h.refused("GET", "/weir/profile", "", http.StatusConflict, "only one can run at a time")
 }
 

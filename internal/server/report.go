@@ -15,7 +15,7 @@ func (s *Server) report(*http.Request) (any, error) {
 	doc.ID = s.id
 	doc.Name = st.Job
 	doc.State = s.state(st)
-	doc.SavepointDir, doc.Inspection = s.Checkpoints.SavepointDir, s.Inspection
+	doc.SavepointDir, doc.Inspection = s.Checkpoints.SavepointDir, true
 	doc.FailedRecord = s.failedRecord(doc.LastCheckpoint)
 	for i, o := range doc.Operators {
 		if target, err := liveread.Find(s.Job.Plan(), o.ID); err == nil {

@@ -25,9 +25,6 @@ const cursorPrefix = "k"
 
 // tableRows answers with a page of a served table.
 func (s *Server) tableRows(r *http.Request) (any, error) {
-	if !s.Inspection {
-		return nil, inspectionRefused("its state")
-	}
 	wait, waitErr := readWait.of(r)
 	limit, limitErr := rowLimit.of(r)
 	syncs, syncErr := isSet(r, "sync")

@@ -48,8 +48,6 @@ type Config struct {
 	Job Job
 	// Recorder provides the documents under /weir. The default is a recorder without a job.
 	Recorder *observe.Recorder
-	// Inspection allows samples of records, live reads and CPU profiles.
-	Inspection bool
 	// Cancel ends the job without a snapshot. It does not block.
 	Cancel func()
 	// Checkpoints are the effective options.
@@ -59,7 +57,7 @@ type Config struct {
 	// RuntimeDirs are the directories in which the jobs on this machine register. Before the server
 	// deletes a savepoint, it asks those jobs whether they need it.
 	RuntimeDirs []string
-	// Token returns the token with which the server asks those jobs. It may be nil.
+	// Token returns the token with which the server asks those jobs that have a configured token. It may be nil.
 	Token func() string
 	// SavepointDirs are the directories and URLs below which requests may write and delete
 	// savepoints, in addition to Checkpoints.SavepointDir. If there are none, there is no limit.
@@ -126,8 +124,13 @@ func (s *Server) Close() {
 	s.ops.close()
 }
 
+// Router is the part of http.ServeMux that Register uses. A test can thus list the routes.
+type Router interface {
+	Handle(pattern string, handler http.Handler)
+}
+
 // Register adds the routes to mux, each with and without the prefix /v1.
-func (s *Server) Register(mux *http.ServeMux) {
+func (s *Server) Register(mux Router) {
 	for _, r := range []struct {
 		method, path string
 		handle       func(*http.Request) (any, error)
@@ -163,7 +166,7 @@ func (s *Server) Register(mux *http.ServeMux) {
 			mux.Handle(r.method+" "+prefix+r.path, s.jsonHandler(r.handle))
 		}
 	}
-	mux.HandleFunc("GET /openapi.yaml", serveOpenAPI)
+	mux.Handle("GET /openapi.yaml", http.HandlerFunc(serveOpenAPI))
 }
 
 // ofJob wraps a handler and responds with 404 if the path has the id of another job.

@@ -22,9 +22,6 @@ var readWait = parameter{"wait", "milliseconds", 30_000, 50_000}
 
 // keyState answers a live read.
 func (s *Server) keyState(r *http.Request) (any, error) {
-	if !s.Inspection {
-		return nil, inspectionRefused("its state")
-	}
 	wait, err := readWait.of(r)
 	if err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func requireToken(mux *http.ServeMux, token func() string, next http.Handler) ht
 			writeRefusal(w, http.StatusUnauthorized, `the job requires a token: send the header "Authorization: Bearer TOKEN"`)
 		case !sameToken(sent, token()):
 			w.Header().Set("WWW-Authenticate", rest.Challenge+`, error="invalid_token"`)
-			writeRefusal(w, http.StatusUnauthorized, "the token is wrong: send the token of the job's option http.token or http.token-file")
+			writeRefusal(w, http.StatusUnauthorized, "the token is wrong: send that of the job's option http.token or http.token-file, or else the generated token, whose file the job's log names")
 		default:
 			next.ServeHTTP(w, r)
 		}

@@ -19,6 +19,7 @@ program=${APITEST:-$dir/apitest}
 [ -n "${APITEST:-}" ] || go -C "$here/../../internal/tests/thirdparty" build -ldflags=-w -o "$program" ./apitest
 
 token=token-of-the-client-test
+access=WEIR_HTTP_TOKEN=$token
 export LC_ALL=C.UTF-8 FLINK_CONF_DIR=$home/conf FLINK_REST_CLIENT_HEADERS="Authorization:Bearer $token"
 # shellcheck disable=SC2207 # a list of words
 jvm=(java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData $(sed -n 's/^ *all: //p' "$home/conf/config.yaml")
@@ -52,7 +53,7 @@ get() { curl -fsS -m 10 -H "Authorization: Bearer $token" "http://$address$1"; }
 start() { # NAME FLAG...
   log=$dir/$1.log
   : > "$log"
-  XDG_RUNTIME_DIR=$dir WEIR_HTTP_TOKEN=$token "$program" run --http 0 --checkpoint-dir "$dir/$1" \
+  env XDG_RUNTIME_DIR="$dir" "$access" "$program" run --http 0 --checkpoint-dir "$dir/$1" \
     -Dexecution.checkpointing.interval=1h "-Dexecution.checkpointing.savepoint-dir=$dir/default" "${@:2}" >> "$log" 2>&1 &
   pid=$!
   for _ in $(seq 600); do
@@ -118,6 +119,9 @@ start uncommitted --fail-commits
 expect 1 "Caused by: weir.uncommitted: " flink stop "$id"
 ended 1 "the commit is rejected"
 
+# The last job is controlled without a token.
+access=WEIR_HTTP_AUTHENTICATION=none
+unset FLINK_REST_CLIENT_HEADERS
 start canceled
 expect 1 "use stop instead of cancel -s" flink cancel -s "$dir/other" "$id"
 expect 0 "Cancelled job $id" flink cancel "$id"

@@ -58,7 +58,7 @@ func (s *Set) SavepointDirs() []string {
 }
 
 // CheckHTTP returns an error if the options that protect the HTTP server contradict each other, or
-// if an empty variable would turn a protection off. Such a variable is usually the result of a
+// if the variable of such an option is empty. Such a variable is usually the result of a
 // missing secret. CheckHTTP opens no file.
 func (s *Set) CheckHTTP() error {
 	var errs []error
@@ -66,11 +66,14 @@ func (s *Set) CheckHTTP() error {
 	for _, o := range s.emptyVariables {
 		replaced := s.IsSet(o.Key) || hasToken && (o.Key == HTTPToken || o.Key == HTTPTokenFile)
 		if o.Protects && !replaced {
-			errs = append(errs, fmt.Errorf("environment: %s is set but empty, which would leave the HTTP server without this protection: give it a value, or unset it", Env(o.Key)))
+			errs = append(errs, fmt.Errorf("environment: %s is set but empty, so the HTTP server would lack the intended protection: give it a value, or unset it", Env(o.Key)))
 		}
 	}
 	if s.IsSet(HTTPToken) && s.IsSet(HTTPTokenFile) {
 		errs = append(errs, fmt.Errorf("%s (%s) and %s (%s) are both set: remove one of them", HTTPToken, s.Value(HTTPToken).Origin, HTTPTokenFile, s.Value(HTTPTokenFile).Origin))
+	}
+	if v := s.Value(HTTPAuthentication); hasToken && v.Text == AuthenticationNone {
+		errs = append(errs, fmt.Errorf("%s: %s=%s contradicts %s or %s: remove one of them", v.Origin, HTTPAuthentication, AuthenticationNone, HTTPToken, HTTPTokenFile))
 	}
 	if s.IsSet(HTTPKey) && !s.IsSet(HTTPCertificate) {
 		errs = append(errs, fmt.Errorf("%s: %s needs %s", s.Value(HTTPKey).Origin, HTTPKey, HTTPCertificate))

@@ -29,7 +29,7 @@ type Option struct {
 	// VariableYields is true if an unknown variable that resembles the option's causes only a warning, because
 	// the variable may be the job's own.
 	VariableYields bool
-	// Protects is true if the HTTP server is less protected without the option. An empty variable is
+	// Protects is true if the option configures a protection of the HTTP server. An empty variable is
 	// then an error and does not count as unset; see Set.CheckHTTP.
 	Protects bool
 	// Old lists deprecated keys, which are accepted with a warning.

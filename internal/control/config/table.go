@@ -64,13 +64,14 @@ const (
 	BackoffReset      = "restart-strategy.exponential-delay.reset-backoff-threshold"
 	BackoffAttempts   = "restart-strategy.exponential-delay.attempts-before-reset-backoff"
 
-	HTTPAddress       = "http.address"
-	HTTPToken         = "http.token"
-	HTTPTokenFile     = "http.token-file"
-	HTTPCertificate   = "http.tls.certificate"
-	HTTPKey           = "http.tls.key"
-	HTTPSavepointDirs = "http.savepoint-dirs"
-	MetricsAddress    = "metrics.address"
+	HTTPAddress        = "http.address"
+	HTTPAuthentication = "http.authentication"
+	HTTPToken          = "http.token"
+	HTTPTokenFile      = "http.token-file"
+	HTTPCertificate    = "http.tls.certificate"
+	HTTPKey            = "http.tls.key"
+	HTTPSavepointDirs  = "http.savepoint-dirs"
+	MetricsAddress     = "metrics.address"
 
 	LogLevel  = "log.level"
 	LogFormat = "log.format"
@@ -117,6 +118,10 @@ const (
 
 	// HTTPOff is the value of http.address and metrics.address that disables the server.
 	HTTPOff = "off"
+
+	// AuthenticationToken and AuthenticationNone are the values of http.authentication.
+	AuthenticationToken = "token"
+	AuthenticationNone  = "none"
 )
 
 // options lists all options in the order of the documentation.
@@ -236,9 +241,11 @@ var options = append([]*Option{
 
 	{Key: HTTPAddress, Kind: text(), DefaultText: "8081, or a free port if that is taken", Flag: "http", Arg: "ADDR",
 		Help: "Serve the dashboard, the REST API, /healthz, /readyz and /metrics at HOST:PORT. A port alone (\":8081\" or \"8081\") listens only on the loopback interface, and port 0 selects a free port. " +
-			"Without a token, anyone who can reach the port can stop the job. \"off\" disables the server, so the weir command cannot reach the job. runner.Run starts no server unless this option is set."},
-	{Key: HTTPToken, Kind: bearerToken(), DefaultText: "no authentication", Protects: true,
-		Help: "Token that requests must send as \"Authorization: Bearer TOKEN\", except those for /metrics, /healthz, /readyz and the dashboard's static files. It is never logged or shown."},
+			"\"off\" disables the server, so the weir command cannot reach the job. runner.Run starts no server unless this option is set."},
+	{Key: HTTPAuthentication, Kind: choice(AuthenticationToken, AuthenticationNone), Default: AuthenticationToken,
+		Help: "\"none\" turns the token off, for a client that cannot send it. Every user of the machine can then read the job's data and stop the job. It is allowed only on the loopback interface."},
+	{Key: HTTPToken, Kind: bearerToken(), DefaultText: "a generated token", Protects: true,
+		Help: "Token that requests must send as \"Authorization: Bearer TOKEN\", except those for /metrics, /healthz, /readyz and the dashboard's static files. A configured token is never logged or shown. The weir command finds a generated token by itself."},
 	{Key: HTTPTokenFile, Kind: text(), DefaultText: "none", Protects: true,
 		Help: "File with the token, instead of http.token. A new token in the file applies from the next request."},
 	{Key: HTTPCertificate, Kind: text(), DefaultText: "no TLS", Protects: true,

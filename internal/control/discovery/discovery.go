@@ -28,11 +28,17 @@ type Entry struct {
 	Certificate string    `json:"certificate,omitempty"`
 	PID         int       `json:"pid"`
 	Started     time.Time `json:"started"`
+	// Token is the job's token if the job has generated it. A configured token is never copied here.
+	Token string `json:"token,omitempty"`
 }
 
-// Client returns a client for the job's REST API. It does not connect.
+// Client returns a client for the job's REST API. The entry's token takes precedence over that of c. Client does not
+// connect.
 func (e Entry) Client(c rest.Credentials) (*rest.Client, error) {
 	c.ServerCertificate = e.Certificate
+	if e.Token != "" {
+		c.Token = func() (string, error) { return e.Token, nil }
+	}
 	return rest.NewJobClient(e.URL, c)
 }
 
@@ -151,6 +157,25 @@ func List(dirs []string) ([]Entry, error) {
 		return a.Started.Compare(b.Started)
 	})
 	return all, errors.Join(errs...)
+}
+
+// At returns the entry of the job with a generated token that listens at address. For any other address, it returns
+// an entry with only that URL.
+func At(dirs []string, address string) Entry {
+	other := Entry{URL: address}
+	client, err := rest.NewClient(address)
+	if err != nil {
+		return other // Entry.Client reports the error.
+	}
+	// The entry keeps its own URL, because localhost may also resolve to ::1, where another user can listen.
+	wanted := strings.Replace(client.Address(), "://localhost:", "://127.0.0.1:", 1)
+	entries, _ := List(dirs) // An address must work without these directories.
+	for _, e := range entries {
+		if e.Token != "" && e.URL == wanted {
+			return e
+		}
+	}
+	return other
 }
 
 // removeDead removes the entries that no process has locked.

@@ -8,4 +8,7 @@
 // entries remain. The entry's file is renamed into place, so readers never see a partial
 // file. On Unix, a directory that another user owns or can write to is rejected, because
 // an entry determines where commands are sent.
+//
+// A job without a configured token gets one from [Token], and puts it into its entry. Only the
+// user can read the files that hold a token.
 package discovery

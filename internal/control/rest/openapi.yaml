@@ -329,8 +329,7 @@ paths:
       description: >-
         Watches the edge until `records` records have passed and 500 ms are over, but at most for the time `wait`.
         Returns a uniform random sample of those records, in the order in which they passed. If another client is
-        sampling the edge, the request first waits for its turn, also at most for the time `wait`. The answer is 403
-        if `inspection` is false in `/weir/status`.
+        sampling the edge, the request first waits for its turn, also at most for the time `wait`.
       parameters:
         - {name: edge, in: query, required: true, description: The `id` of an edge in `/weir/status`., schema: {type: string}}
         - {name: records, in: query, description: The number of records to wait for., schema: {type: integer, minimum: 1, maximum: 200, default: 20}}
@@ -349,8 +348,8 @@ paths:
       tags: [weir]
       summary: The state of one key
       description: >-
-        Reads the keyed state of an operator, or a row of a served table, whose state is named `rows`. The answer is
-        403 if `inspection` is false in `/weir/status`. Nothing in a value is masked. A read of a large value waits
+        Reads the keyed state of an operator, or a row of a served table, whose state is named `rows`.
+        Nothing in a value is masked. A read of a large value waits
         while other reads hold the memory that it needs.
       parameters:
         - {name: operator, in: path, required: true, description: The `id` of an operator with `readable-states` in `/weir/status`., schema: {type: string}}
@@ -373,8 +372,8 @@ paths:
       tags: [weir]
       summary: A page of a served table
       description: >-
-        Lists rows in the order of their keys. All rows of a page belong to one consistent state of the table. The
-        answer is 403 if `inspection` is false in `/weir/status`. Nothing in a key or a value is masked.
+        Lists rows in the order of their keys. All rows of a page belong to one consistent state of the table.
+        Nothing in a key or a value is masked.
         The answer is 400 for an unsupported parameter that asks for other rows, such as `offset=30` or `committed=true`.
       parameters:
         - {name: operator, in: path, required: true, description: The `id` of an operator with `served` in `/weir/status`., schema: {type: string}}
@@ -401,7 +400,7 @@ paths:
       tags: [weir]
       summary: A CPU profile, divided by operator
       description: >-
-        Profiles the process for the time `duration`. The answer is 403 if `inspection` is false in `/weir/status`.
+        Profiles the process for the time `duration`.
       parameters:
         - {name: duration, in: query, description: The length of the profile in milliseconds., schema: {type: integer, minimum: 1, maximum: 30000, default: 5000}}
       responses:
@@ -462,7 +461,7 @@ components:
     token:
       type: http
       scheme: bearer
-      description: The job's `http.token`. A job without a token accepts requests without one.
+      description: The job's configured or generated token. Only a job with `http.authentication=none` accepts requests without it.
 
   parameters:
     Job:
@@ -489,12 +488,12 @@ components:
       description: A parameter or the body is invalid, or the job is not configured for the operation.
       content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}
     Unauthorized:
-      description: The job has a token, and the request has none or another.
+      description: The request lacks the job's token.
       content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}
     Forbidden:
       description: >-
-        The request is cross-origin, names a foreign host on a loopback address, names a path outside
-        `http.savepoint-dirs`, or asks for a sample, a profile or state that the job does not serve.
+        The request is cross-origin, names a foreign host on a loopback address, or names a path outside
+        `http.savepoint-dirs`.
       content:
         application/json: {schema: {$ref: "#/components/schemas/Errors"}}
         text/plain: {schema: {type: string}}
@@ -952,9 +951,9 @@ components:
         last-checkpoint: {$ref: "#/components/schemas/LastCheckpoint"}
         checkpoint-interval: {type: integer, format: int64, description: "Milliseconds between checkpoints, or 0 without periodic checkpoints."}
         savepoint-directory: {type: string, description: "The default directory for savepoints, or empty."}
-        failed-record: {type: string, description: "The beginning of the record that caused the last failure, until a checkpoint completes. Present only where samples are allowed."}
+        failed-record: {type: string, description: "The beginning of the record that caused the last failure, until a checkpoint completes."}
         flink-dashboard: {type: string, description: "The link to the job in Flink's dashboard. Present only if the `weir` tool describes a job on Flink."}
-        inspection: {type: boolean, description: True if the job serves `/weir/sample` and `/weir/profile`.}
+        inspection: {type: boolean, description: "True if the job serves samples, profiles and state, and false on Flink."}
         stages: {type: array, items: {$ref: "#/components/schemas/StageReport"}, description: In topological order.}
         operators: {type: array, items: {$ref: "#/components/schemas/OperatorReport"}, description: In topological order.}
         edges: {type: array, items: {$ref: "#/components/schemas/EdgeReport"}}
@@ -1239,7 +1238,7 @@ components:
         time: {type: integer, format: int64}
         region: {type: boolean, description: True if the error restarted only a region and did not end the attempt.}
         message: {type: string}
-        record: {type: string, description: The beginning of the record that caused the error. Present only where samples are allowed.}
+        record: {type: string, description: The beginning of the record that caused the error.}
     Sample:
       type: object
       required: [edge, type, records]

@@ -25,7 +25,7 @@ type Report struct {
 	CheckpointInterval int64 `json:"checkpoint-interval"`
 	// SavepointDir is the default directory for savepoints, or "".
 	SavepointDir string `json:"savepoint-directory"`
-	// Inspection is true if the server answers /weir/sample, /weir/state and /weir/profile.
+	// Inspection is true if the server answers /weir/sample, /weir/state and /weir/profile. It is false on Flink.
 	Inspection bool `json:"inspection"`
 	// FlinkDashboard is the link to the job in Flink's dashboard, or "" unless the job runs on Flink.
 	FlinkDashboard string `json:"flink-dashboard,omitempty"`

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"path"
 	"strconv"
 	"strings"
@@ -50,6 +51,15 @@ func Register(mux *http.ServeMux) {
 		}
 		http.NotFound(w, r)
 	})
+}
+
+// Link returns a link that opens the dashboard of the server at base, and signs in if token is not "". The token is
+// in the fragment, which a browser sends neither in a request nor as the referrer.
+func Link(base, token string) string {
+	if token == "" {
+		return base + "/"
+	}
+	return base + "/#token=" + url.QueryEscape(token)
 }
 
 // file serves one embedded file. It uses no memory until the first request.

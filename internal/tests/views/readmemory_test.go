@@ -5,7 +5,6 @@ package views
 import (
 	"errors"
 	"io"
-	"net/http"
 	"runtime"
 	"strings"
 	"testing"
@@ -28,7 +27,7 @@ func TestReadOfALargeValueNeedsLittleMemory(t *testing.T) {
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		response, err := http.Get(s.url + "/weir/state/op?key=[1]")
+		response, err := s.get("/weir/state/op?key=[1]")
 		if err != nil {
 			t.Fatal(err)
 		}

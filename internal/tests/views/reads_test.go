@@ -29,6 +29,8 @@ import (
 	"github.com/weirstream/weir/table"
 )
 
+const httpToken = "a-token-for-the-tests"
+
 type service struct {
 	*runner.Handle
 	t   *testing.T
@@ -45,7 +47,7 @@ func serve(t *testing.T, build func(*stream.Job), opts ...runner.Option) service
 		return a
 	}}))
 	h, err := runner.Start(t.Context(), "reads", build, append([]runner.Option{
-		runner.WithParallelism(2), runner.WithHTTP("0"), runner.WithLogger(log),
+		runner.WithParallelism(2), runner.WithHTTP("0"), runner.WithOption("http.token", httpToken), runner.WithLogger(log),
 		runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("execution.checkpointing.interval", "20ms"),
 	}, opts...)...)
 	if err != nil {
@@ -55,9 +57,18 @@ func serve(t *testing.T, build func(*stream.Job), opts ...runner.Option) service
 	return service{h, t, <-urls}
 }
 
+func (s service) get(path string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, s.url+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Authorization", "Bearer "+httpToken)
+	return http.DefaultClient.Do(req)
+}
+
 func (s service) wantResponse(path string, code int, part string) {
 	s.t.Helper()
-	resp, err := http.Get(s.url + "/weir/state/" + path)
+	resp, err := s.get("/weir/state/" + path)
 	if err != nil {
 		s.t.Fatal(err)
 	}

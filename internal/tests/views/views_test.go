@@ -11,7 +11,6 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -515,7 +514,7 @@ func pagesOf(s service, query string) string {
 			Rows []struct{ Key place }
 			Next string
 		}
-		response, err := http.Get(s.url + "/v1/weir/state/view/rows?" + values.Encode())
+		response, err := s.get("/v1/weir/state/view/rows?" + values.Encode())
 		check(s.t, err)
 		check(s.t, errors.Join(json.NewDecoder(response.Body).Decode(&page), response.Body.Close()))
 		for _, row := range page.Rows {

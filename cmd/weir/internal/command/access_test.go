@@ -19,8 +19,9 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// protect serves the job again, with the token sesame, and registers that server in runtimeDir.
-func (l *live) protect(runtimeDir string) {
+// protect serves the job again, with the token sesame, and registers that server in runtimeDir. generated is
+// the token in the entry. protect returns the server's URL.
+func (l *live) protect(runtimeDir, generated string) string {
 	l.Helper()
 	access := server.Access{Token: func() string { return "sesame" }}
 	s := server.New(server.Config{Job: l.job, Token: access.Token})
@@ -31,7 +32,7 @@ func (l *live) protect(runtimeDir string) {
 		l.Fatal(err)
 	}
 	e := server.Serve(listener, mux, access, slog.New(slog.DiscardHandler))
-	withdraw, err := discovery.Announce([]string{runtimeDir}, discovery.Entry{Job: "test", ID: s.ID(), URL: e.URL(), PID: 4712, Started: time.Now()})
+	withdraw, err := discovery.Announce([]string{runtimeDir}, discovery.Entry{Job: "test", ID: s.ID(), URL: e.URL(), Token: generated, PID: 4712, Started: time.Now()})
 	if err != nil {
 		l.Fatal(err)
 	}
@@ -43,13 +44,37 @@ func (l *live) protect(runtimeDir string) {
 			}
 		}
 	})
+	return e.URL()
+}
+
+func TestGeneratedTokenIsFound(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	l, dir := m.start(embedded.Options{}), filepath.Join(t.TempDir(), "run")
+	url := l.protect(dir, "sesame")
+	// The variable is meant for another job.
+	p := Program{RuntimeDirs: []string{dir}, Environ: []string{"WEIR_HTTP_TOKEN=other"}}
+	for _, where := range [][]string{nil, {"--address", url}} {
+		weir := func(args ...string) result { return run(t, p, "", append(args, where...)...) }
+		path, err := l.job.Savepoint(t.Context(), t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		weir("list").want(t, exitDone, "RUNNING")
+		weir("checkpoint", "test").want(t, exitDone)
+		weir("savepoint", "--dispose", path).want(t, exitDone, "Deleted")
+		weir("dashboard", "test").want(t, exitDone, url+"/#token=sesame\n")
+		weir("dashboard", "test", "--output", "json").want(t, exitDone, `"url": "`+url+`/"`, `"link": "`+url+`/#token=sesame"`)
+	}
+	// Another user has no entry.
+	weirIn(t, nil, "", "cancel", "test", "--address", url).want(t, exitFailed, "requires a token")
 }
 
 func TestJobWithToken(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	l, dir := m.start(embedded.Options{}), filepath.Join(t.TempDir(), "run")
-	l.protect(dir)
+	l.protect(dir, "")
 	path, err := l.job.Savepoint(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +93,7 @@ func TestJobWithToken(t *testing.T) {
 		weir(token, "savepoint", "--dispose", path).want(t, exitFailed, "is not deleted", cause)
 	}
 	// The job's first server has no token with which to ask the protected server.
-	l.protect(m.run)
+	l.protect(m.run, "")
 	if why := l.disposeOverREST(path); !strings.Contains(why, "is not deleted") || !strings.Contains(why, "requires a token") {
 		t.Errorf("disposal over REST: %q", why)
 	}

@@ -38,7 +38,7 @@ func commands() []command {
 	return []command{
 		{"list", nil, "", "list the running jobs on this machine", (*Program).list},
 		{"status", []operand{job("[JOB]")}, "[--watch]", "show a job's health, rates and lag", (*Program).status},
-		{"dashboard", []operand{job("JOB")}, "", "print a dashboard's URL; on Flink, serve it", (*Program).dashboard},
+		{"dashboard", []operand{job("JOB")}, "", "print a dashboard's link; on Flink, serve it", (*Program).dashboard},
 		{"savepoint", []operand{job("JOB"), path("[DIR]")}, "", "take a savepoint; --dispose PATH deletes one", (*Program).savepoint},
 		{"checkpoint", []operand{job("JOB")}, "", "trigger an additional checkpoint", (*Program).checkpoint},
 		{"stop", []operand{job("JOB")}, "[--drain]", "stop a job with a savepoint", (*Program).stop},

@@ -2,16 +2,20 @@ package command
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/host/flink"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/server/dashboard"
@@ -19,11 +23,12 @@ import (
 
 const dashboardUsage = `Usage: weir dashboard JOB [flags]
 
-Print the URL of a job's dashboard. JOB is a job name, id or id prefix.
+Print a link that opens a job's dashboard. JOB is a job name, id or id prefix.
+If the token is generated, the link contains it, so keep the link secret.
 
 A job on Flink serves no HTTP, so this command serves its dashboard on 127.0.0.1
-until Ctrl-C. Every user of this machine can open that dashboard and stop the job.
-The charts begin when the command starts.
+until Ctrl-C, with the token of WEIR_HTTP_TOKEN or WEIR_HTTP_TOKEN_FILE, or else
+a generated token. The charts begin when the command starts.
 `
 
 // dashboardRefresh is the pause between two queries of the cluster.
@@ -48,24 +53,29 @@ func (p *Program) dashboard(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	announce := func(address string) error {
+	announce := func(address, token string) error {
+		link := dashboard.Link(address, token)
 		if f.output == "json" {
-			return p.writeJSON(map[string]string{"url": address + "/"})
+			return p.writeJSON(map[string]string{"url": address + "/", "link": link})
 		}
-		_, err := fmt.Fprintln(p.Stdout, address+"/")
+		_, err := fmt.Fprintln(p.Stdout, link)
 		return err
 	}
 	if !j.onFlink {
-		return announce(j.client.Address())
+		return announce(j.client.Address(), j.token)
 	}
 	return p.serveDashboard(ctx, j, *port, announce)
 }
 
 // serveDashboard serves the dashboard of a job on Flink until ctx ends.
-func (p *Program) serveDashboard(ctx context.Context, j runningJob, port uint, announce func(address string) error) error {
+func (p *Program) serveDashboard(ctx context.Context, j runningJob, port uint, announce func(address, token string) error) error {
 	job := server.NewFlinkJob(flink.Client{Client: j.client}, j.ID, j.Name)
 	if err := job.Refresh(ctx); err != nil {
 		return fmt.Errorf("query the status of job %s at %s: %w", j.Name, j.url, err)
+	}
+	token, generated, err := p.dashboardToken(j.Name)
+	if err != nil {
+		return fmt.Errorf("serve the dashboard: %w", err)
 	}
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {
@@ -75,10 +85,25 @@ func (p *Program) serveDashboard(ctx context.Context, j runningJob, port uint, a
 	dashboard.Register(mux)
 	job.Register(mux, log)
 	printable.Fprintf(p.Stderr, "Serving the dashboard of job %s until Ctrl-C.\n", j.Name)
-	endpoint := server.Serve(listener, mux, server.Access{}, log)
-	err = announce(endpoint.URL())
+	endpoint := server.Serve(listener, mux, server.Access{Token: func() string { return token }}, log)
+	err = announce(endpoint.URL(), generated)
 	for err == nil && backoff.Sleep(ctx, dashboardRefresh) {
 		_ = job.Refresh(ctx) // The page shows the error.
 	}
 	return errors.Join(err, endpoint.Close())
+}
+
+// dashboardToken returns the token for the dashboard of a job on Flink. generated is the same token, or "" if the
+// environment configures it.
+func (p *Program) dashboardToken(job string) (token, generated string, err error) {
+	if configured := rest.TokenFromEnvironment(p.Environ); configured != nil {
+		token, err = configured()
+		return token, "", err
+	}
+	// The name comes from the cluster, so it is escaped. The suffix keeps the token apart from that of a local job.
+	token, _, unstored := discovery.Token(p.RuntimeDirs, url.QueryEscape(job)+"@flink")
+	if unstored != nil {
+		token = rand.Text() // The link works until the command ends.
+	}
+	return token, token, nil
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/discovery"
-	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/flink"
 )
@@ -61,7 +60,8 @@ func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) 
 		return err
 	}
 	if w.address != "" {
-		client, err := rest.NewJobClient(w.address, credentials)
+		entry := discovery.At(p.RuntimeDirs, w.address)
+		client, err := entry.Client(credentials)
 		if err != nil {
 			return usageError{err}
 		}
@@ -70,7 +70,7 @@ func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) 
 				"replace --address by --checkpoint-dir with the job's checkpoint directory, or omit it with --prune",
 				client.Address())
 		}
-		return discovery.CheckRunning(ctx, []discovery.Entry{{URL: w.address}}, credentials, path, func(e discovery.Entry, err error) error {
+		return discovery.CheckRunning(ctx, []discovery.Entry{entry}, credentials, path, func(e discovery.Entry, err error) error {
 			return fmt.Errorf("query %s: %w", redact.URL(e.URL), err)
 		})
 	}

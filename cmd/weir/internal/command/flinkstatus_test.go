@@ -101,10 +101,12 @@ func TestDashboardOnFlink(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	address, err := bufio.NewReader(out).ReadString('\n')
+	link, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil {
 		t.Fatal(err)
 	}
+	address, token, _ := strings.Cut(strings.TrimSpace(link), "#token=")
+	weirIn(t, nil, "", "list", "--address", address).want(t, exitFailed, "requires a token")
 	for _, tc := range []struct{ method, path, body, want string }{
 		{"GET", "", "", "<html"},
 		{"GET", "weir/status", "", `"flink-dashboard":"` + cluster},
@@ -116,10 +118,11 @@ func TestDashboardOnFlink(t *testing.T) {
 		{"POST", "jobs/other/stop", `{"targetDirectory":"/data"}`, "not job other"},
 		{"GET", "jobs/J/savepoints/T", "", `"/data/savepoint-1-weir"`},
 	} {
-		req, err := http.NewRequestWithContext(ctx, tc.method, strings.TrimSpace(address)+tc.path, strings.NewReader(tc.body))
+		req, err := http.NewRequestWithContext(ctx, tc.method, address+tc.path, strings.NewReader(tc.body))
 		if err != nil {
 			t.Fatal(err)
 		}
+		req.Header.Set("Authorization", "Bearer "+token)
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			t.Fatal(err)

@@ -19,9 +19,11 @@ import (
 type runningJob struct {
 	rest.JobSummary
 	client *rest.Client
-	// url is the address of the job's REST API. pid is 0 if the job was found through --address.
+	// url is the address of the job's REST API. pid is 0 if only --address led to the job.
 	url string
 	pid int
+	// token is the token that the job has generated, or "".
+	token string
 	// onFlink is true if url is that of a Flink cluster.
 	onFlink bool
 	// denial is the reason why the job refuses requests, or nil. Such a job has only the name, the id
@@ -39,7 +41,7 @@ type addressFlag struct {
 }
 
 func (w *addressFlag) declare(f *flags) {
-	f.text(&w.address, "address", "URL", "Address of the job's REST API or of its Flink cluster, HOST:PORT. Default: find the current user's jobs on this machine. A job's token is read from WEIR_HTTP_TOKEN or WEIR_HTTP_TOKEN_FILE.")
+	f.text(&w.address, "address", "URL", "Address of the job's REST API or of its Flink cluster, HOST:PORT. Default: find the current user's jobs on this machine. A token that no local job has generated is read from WEIR_HTTP_TOKEN or WEIR_HTTP_TOKEN_FILE.")
 	f.text(&w.access.CAFile, "ca", "FILE", "With --address https://HOST:PORT: PEM file with the CA certificates to trust. Default: those of the system.")
 	for _, a := range flink.AccessFlags(&w.access) {
 		f.text(a.File, a.Name, "FILE", a.Help)
@@ -64,7 +66,7 @@ func (p *Program) jobs(ctx context.Context, w addressFlag) ([]runningJob, error)
 		return nil, err
 	}
 	if w.address != "" {
-		return jobsAt(ctx, discovery.Entry{URL: w.address}, credentials)
+		return jobsAt(ctx, discovery.At(p.RuntimeDirs, w.address), credentials)
 	}
 	entries, err := discovery.List(p.RuntimeDirs)
 	if err != nil && len(entries) == 0 {
@@ -103,7 +105,7 @@ func jobsAt(ctx context.Context, e discovery.Entry, credentials rest.Credentials
 	}
 	var found []runningJob
 	for _, j := range doc.Jobs {
-		found = append(found, runningJob{JobSummary: j, client: client, url: e.URL, pid: e.PID})
+		found = append(found, runningJob{JobSummary: j, client: client, url: e.URL, pid: e.PID, token: e.Token})
 	}
 	return found, nil
 }

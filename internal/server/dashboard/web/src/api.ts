@@ -32,6 +32,18 @@ const tokenKey = `weir-token:${location.pathname}`;
 export const hasToken = () => sessionStorage.getItem(tokenKey) !== null;
 export const setToken = (token: string) => sessionStorage.setItem(tokenKey, token);
 
+/** Moves the token of a link from the fragment to the tab's storage, so that neither the address bar nor a copied link shows it. */
+export function takeTokenFromLink() {
+  const fragment = new URLSearchParams(location.hash.slice(1));
+  const token = fragment.get("token");
+  if (token === null) return;
+  setToken(token);
+  fragment.delete("token");
+  const link = new URL(location.href);
+  link.hash = String(fragment);
+  history.replaceState(null, "", link);
+}
+
 /** A request fails after this time, in addition to the time for which it asks the server to wait. */
 const timeout = 10_000;
 

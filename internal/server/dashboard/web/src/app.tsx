@@ -33,11 +33,10 @@ const goneAfterFailures = 2;
 
 export function App() {
   const [logins, setLogins] = useState(0);
-  const [locked, setLocked] = useState(false);
   const [notice, setNotice] = useState<Notice>();
-  const status = usePoll(String(logins), !locked, getStatus);
+  // Polling continues after a refusal, because the job's next process may accept the page.
+  const status = usePoll(String(logins), true, getStatus);
   const unauthorized = status.error instanceof HttpError && status.error.status === 401;
-  useEffect(() => setLocked(unauthorized), [unauthorized]);
 
   const report = unauthorized ? undefined : status.data;
   const live = status.failures < goneAfterFailures;

@@ -25,7 +25,6 @@ export function ProfileCard(props: {
   operator: Operator;
   profiler: ReturnType<typeof useProfiler>;
   allowed: boolean;
-  onFlink: boolean;
   running: boolean;
 }) {
   const { profile, taken, error, recording, record } = props.profiler;
@@ -46,7 +45,7 @@ export function ProfileCard(props: {
         )
       }
     >
-      {!props.allowed && <InspectionOff onFlink={props.onFlink} />}
+      {!props.allowed && <InspectionOff />}
       <Problem error={error} />
       {profile && !root?.value && (
         <Empty>The operator used no measurable CPU time. If it is busy, it is waiting for another system.</Empty>

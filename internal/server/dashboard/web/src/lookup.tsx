@@ -53,7 +53,7 @@ export function Lookup({ report }: { report: Report }) {
           </button>
         </form>
       ) : (
-        <InspectionOff onFlink={"flink-dashboard" in report} />
+        <InspectionOff />
       )}
       <Problem error={result.error} />
       {result.states === "" && <Empty>The key has no value.</Empty>}

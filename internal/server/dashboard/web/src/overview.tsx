@@ -74,15 +74,7 @@ export function Overview({
           {edge && <SampleCard key={edge.id} report={report} edge={edge} running={running} />}
           {call && <CallCard report={report} call={call} />}
           {operator && <OperatorCard report={report} operator={operator} timeline={timeline} />}
-          {operator && (
-            <ProfileCard
-              operator={operator}
-              profiler={profiler}
-              allowed={report.inspection}
-              onFlink={"flink-dashboard" in report}
-              running={running}
-            />
-          )}
+          {operator && <ProfileCard operator={operator} profiler={profiler} allowed={report.inspection} running={running} />}
         </div>
       )}
     </div>

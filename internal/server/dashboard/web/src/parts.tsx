@@ -127,13 +127,6 @@ export function Table({ columns, rows }: { columns: string[]; rows: { key: strin
   );
 }
 
-export function InspectionOff({ onFlink }: { onFlink: boolean }) {
-  if (onFlink)
-    return <Empty>Samples, profiles and key lookups are not available on Flink. Run the job in one process to get them.</Empty>;
-  return (
-    <Empty>
-      Samples and profiles are off, and so are key look-ups, because the job listens on an address other than loopback and has no
-      token. Set <code>WEIR_HTTP_TOKEN</code> and restart the job to turn them on.
-    </Empty>
-  );
+export function InspectionOff() {
+  return <Empty>Samples, profiles and key lookups are not available on Flink. Run the job in one process to get them.</Empty>;
 }

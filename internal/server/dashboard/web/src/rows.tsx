@@ -105,7 +105,7 @@ export function Rows({ report }: { report: Report }) {
           <button type="submit">Show rows</button>
         </form>
       ) : (
-        <InspectionOff onFlink={false} />
+        <InspectionOff />
       )}
       {report.inspection && shown && <Pages key={JSON.stringify(shown)} {...shown} />}
     </Card>

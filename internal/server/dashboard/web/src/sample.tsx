@@ -37,7 +37,7 @@ export function SampleCard({ report, edge, running }: { report: Report; edge: Ed
       }
     >
       {active && <Problem error={error} />}
-      {!report.inspection && <InspectionOff onFlink={"flink-dashboard" in report} />}
+      {!report.inspection && <InspectionOff />}
       {report.inspection && !data?.records.length && <Empty>{active ? "Waiting for a record on this edge…" : idle}</Empty>}
       {data && data.records.length > 0 && (
         <div class="sample">

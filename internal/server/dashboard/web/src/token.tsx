@@ -1,9 +1,11 @@
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { hasToken, setToken } from "./api";
 import { Problem } from "./parts";
 
 export function TokenForm({ submitted }: { submitted: () => void }) {
   const [text, setText] = useState("");
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => field.current?.focus(), []);
   const submit = (event: Event) => {
     event.preventDefault();
     setToken(text.trim());
@@ -13,12 +15,14 @@ export function TokenForm({ submitted }: { submitted: () => void }) {
     <form class="card token" onSubmit={submit}>
       <h2>This job needs a token</h2>
       <p class="note">
-        Enter the value of <code>WEIR_HTTP_TOKEN</code>, or the content of the job's token file. The browser keeps it until you
-        close this tab.
+        Open the link that <code>weir dashboard JOB</code> prints on the job's machine. If the job has a configured token, enter
+        the value of <code>WEIR_HTTP_TOKEN</code> or the content of the token file. The browser keeps the token until you close
+        this tab.
       </p>
       <label class="field">
         Token
         <input
+          ref={field}
           type="password"
           required
           autocomplete="off"

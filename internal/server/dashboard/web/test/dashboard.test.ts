@@ -19,7 +19,7 @@ let context: BrowserContext;
 function scenario(name: string, kind: string, options: JobOptions, body: (d: Dashboard, job: Job) => Promise<void>) {
   it(name, async (t) => {
     const job = await Job.start(t, kind, options);
-    await Dashboard.use(context, `${job.url}/`, (d) => body(d, job)).catch((error) => {
+    await Dashboard.use(context, job.link, (d) => body(d, job)).catch((error) => {
       t.diagnostic(`The end of the job's log:\n${job.log.slice(-20).join("\n")}`);
       throw error;
     });
@@ -343,19 +343,19 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.press("main.fingerprint");
     await d.shows('.flame button[style*="width: 100%"]', "main.fingerprint");
 
-    // A real job would have to listen on a public address for this.
+    // A real job would have to run on Flink for this.
     await d.page.route("**/weir/status", async (route) => {
       await route.fulfill({ json: { ...(await (await route.fetch()).json()), inspection: false } });
     });
     await d.page.locator(".edge").first().click();
-    await d.shows(".panel", "Samples and profiles are off");
+    await d.shows(".panel", "not available on Flink");
     await d.screenshot("inspection-off");
     await d.page.unrouteAll({ behavior: "wait" });
   });
 
   it("keeps the figures of a job that is gone, and follows its next process, behind a path prefix", async (t) => {
     let job = await Job.start(t, "healthy");
-    await Dashboard.use(context, await proxy(t, () => job), async (d) => {
+    await Dashboard.use(context, (await proxy(t, () => job)) + job.fragment, async (d) => {
       await d.showsHealth(/^Healthy: [\d,]+ records/);
       d.expectError(connectionError);
       await job.kill();
@@ -363,7 +363,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
       await d.shows(".stale .node", "enrich");
       assert.ok(await d.page.getByRole("button", { name: "Stop…" }).isDisabled());
       await d.screenshot("gone");
-      job = await Job.start(t, "healthy", { args: ["-p", "1"] });
+      job = await Job.start(t, "healthy", { args: ["-p", "1"], env: { XDG_RUNTIME_DIR: job.directory } });
       await d.shows(".job:not(.stale) .head", "×1");
       await d.press("Checkpoint");
       await d.shows(".notice", /Checkpoint \d+ is complete/);
@@ -387,9 +387,11 @@ describe("the dashboard", { concurrency: 5 }, () => {
   const token = "a-token-for-the-browser-tests";
   scenario("asks for the token", "healthy", { env: { WEIR_HTTP_TOKEN: token } }, async (d) => {
     d.expectError(/status of 401/);
-    await d.page.getByLabel("Token").fill("wrong");
+    await d.shows(".token input:focus");
+    await d.page.keyboard.type("wrong");
     await d.press("Sign in");
     await d.shows(".token", "rejected");
+    await d.shows(".token input:focus");
     await d.screenshot("token");
     await d.page.getByLabel("Token").fill(token);
     await d.press("Sign in");
@@ -397,6 +399,39 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.page.reload();
     await d.press("Checkpoint");
     await d.shows(".notice", /Checkpoint \d+ is complete/);
+  });
+
+  it("takes the token from a link, and sends it only as a credential", async (t) => {
+    const job = await Job.start(t, "healthy");
+    const generated = job.fragment.replace("#token=", "");
+    await Dashboard.use(context, `${job.url}/`, async (d) => {
+      d.expectError(/status of 401/);
+      const sent: string[] = [];
+      d.page.on("request", (r) => sent.push(`${r.url()} ${r.headers().referer}`));
+      await d.shows(".token", "weir dashboard");
+      await d.page.goto(`${job.link}&view=attempts`);
+      await d.shows("nav a[aria-current]", "Attempts");
+      assert.equal(d.page.url(), `${job.url}/#view=attempts`);
+      await d.page.reload();
+      await d.shows("nav a[aria-current]", "Attempts");
+      const seen = [...sent, ...job.log];
+      assert.deepEqual(
+        seen.filter((line) => line.includes(generated)),
+        [],
+      );
+    });
+  });
+
+  it("leaves the token form when the next process needs no token", async (t) => {
+    let job = await Job.start(t, "healthy");
+    await Dashboard.use(context, await proxy(t, () => job), async (d) => {
+      d.expectError(/status of 401/);
+      d.expectError(connectionError);
+      await d.shows(".token");
+      await job.kill();
+      job = await Job.start(t, "healthy", { args: ["-Dhttp.authentication=none"] });
+      await d.shows(".node", "enrich");
+    });
   });
 
   scenario("fits a parallelism of 128", "hot-key", { args: ["-p", "128", "--checkpoint-interval", "1min"] }, async (d) => {

@@ -23,7 +23,8 @@ export class Dashboard {
     page.setDefaultTimeout(timeout);
     page.on("pageerror", (error) => dashboard.errors.push(String(error.stack)));
     page.on("console", (message) => ["error", "warning"].includes(message.type()) && dashboard.errors.push(message.text()));
-    page.on("request", (request) => request.url().startsWith(url) || dashboard.errors.push(`a request for ${request.url()}`));
+    const [prefix = url] = url.split("#");
+    page.on("request", (request) => request.url().startsWith(prefix) || dashboard.errors.push(`a request for ${request.url()}`));
     try {
       await page.goto(url);
       await body(dashboard);

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
@@ -16,6 +16,9 @@ export interface JobOptions {
 /** A process of the program in internal/testutil/testjob. */
 export class Job {
   url = "";
+  /** The link that a terminal would show. It has the token if the job has generated it. */
+  link = "";
+  fragment = "";
   readonly log: string[] = [];
   readonly directory = mkdtempSync(join(work, "job-"));
   readonly exited: Promise<unknown[]>;
@@ -45,8 +48,11 @@ export class Job {
       if (!this.child.stderr) return;
       createInterface(this.child.stderr).on("line", (line) => {
         this.log.push(line);
+        if (line.includes("requires a generated token"))
+          this.fragment = `#token=${readFileSync(JSON.parse(line).file, "utf8").trim()}`;
         if (!line.includes('"msg":"listening"')) return;
         this.url = JSON.parse(line).url;
+        this.link = `${this.url}/${this.fragment}`;
         resolve();
       });
     });
