@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/examples/internal/strict"
 )
 
 // childVariable makes the test binary run the example.
@@ -36,9 +38,11 @@ func command(t *testing.T, out string, flags ...string) *exec.Cmd {
 
 func run(t *testing.T, out string, flags ...string) {
 	t.Helper()
-	if log, err := command(t, out, flags...).CombinedOutput(); err != nil {
+	log, err := command(t, out, flags...).CombinedOutput()
+	if err != nil {
 		t.Fatalf("%v\n%s", err, log)
 	}
+	strict.Check(t, string(log))
 }
 
 func committed(t *testing.T, out string) []string {

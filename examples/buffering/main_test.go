@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -34,14 +35,14 @@ func check(t *testing.T, got []string, want ...string) {
 }
 
 func TestThreeAreEmittedTogether(t *testing.T) {
-	e := embedded.Options{Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
+	e := embedded.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
 	check(t, run(t, options{events: 9, count: 3}, e),
 		"[event1,event2,event3]", "[event4,event5,event6]", "[event7,event8,event9]")
 }
 
 func TestBufferedRecordsSurviveAStop(t *testing.T) {
 	dir := t.TempDir()
-	e := embedded.Options{Checkpoint: checkpoint.Options{Interval: interval, Dir: dir}}
+	e := embedded.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: dir}}
 	check(t, run(t, options{events: 10, count: 3}, e),
 		"[event1,event2,event3]", "[event4,event5,event6]", "[event7,event8,event9]")
 	final, err := filepath.Glob(filepath.Join(dir, "test", "chk-*"))
@@ -53,7 +54,7 @@ func TestBufferedRecordsSurviveAStop(t *testing.T) {
 }
 
 func TestAlarmAfterValuesAboveAThreshold(t *testing.T) {
-	e := embedded.Options{Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
+	e := embedded.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
 	check(t, run(t, options{events: 9, count: 2, threshold: 5}, e), "[event6,event7]", "[event8,event9]")
 }
 

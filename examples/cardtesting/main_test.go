@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -21,7 +22,7 @@ import (
 func TestAlerts(t *testing.T) {
 	o := options{input: "testdata/attempts.jsonl"}
 	var got []string
-	for _, a := range streamtest.Survives(t, o.alerts, streamtest.AtRecord(8).Then(2)) {
+	for _, a := range streamtest.Survives(strict.T(t), o.alerts, streamtest.AtRecord(8).Then(2)) {
 		got = append(got, a.String())
 	}
 	slices.Sort(got)

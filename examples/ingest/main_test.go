@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/runner"
 )
 
@@ -33,7 +34,7 @@ func TestEventsCountOnceAcrossRuns(t *testing.T) {
 	want("POST", "/events", first, "503")
 	want("GET", "/totals/ann", "", "503")
 	for run := range 2 {
-		job, err := runner.Start(t.Context(), "ingest", s.build, runner.WithOption("execution.checkpointing.dir", dir))
+		job, err := runner.Start(t.Context(), "ingest", s.build, runner.WithLogger(strict.Logger(t)), runner.WithOption("execution.checkpointing.dir", dir))
 		if err != nil {
 			t.Fatal(err)
 		}

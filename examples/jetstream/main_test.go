@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/runner"
@@ -25,7 +26,7 @@ func TestRealCountsContinueAfterASuspension(t *testing.T) {
 	out := client.Create(jetstream.StreamConfig{Name: "OUT", Subjects: []string{"out.>"}, AllowAtomicPublish: true})
 	dir := t.TempDir()
 	for round := range 2 {
-		job := jobtest.Job(t, embedded.Options{Parallelism: 1 + round, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: dir}}, o.build)
+		job := jobtest.Job(t, embedded.Options{Logger: strict.Logger(t), Parallelism: 1 + round, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: dir}}, o.build)
 		ended := make(chan error, 1)
 		go func() { ended <- job.Run(t.Context()) }()
 		var want []string
@@ -67,7 +68,7 @@ func TestRealScheduledRunsReadWhatHasArrived(t *testing.T) {
 			want = append(want, fmt.Sprintf(`{"n":%d,"account":"a%d","count":%d}`, n, n%3, n/3+1))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		err := runner.Run(ctx, "counts", o.build, runner.WithParallelism(1+5*round), runner.WithOption("execution.until-caught-up", "true"),
+		err := runner.Run(ctx, "counts", o.build, runner.WithLogger(strict.Logger(t)), runner.WithParallelism(1+5*round), runner.WithOption("execution.until-caught-up", "true"),
 			runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("execution.checkpointing.interval", "1 min"))
 		cancel()
 		if got := client.Values("OUT", "out.counts"); err != nil || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -51,6 +52,7 @@ func testPoison(t *testing.T, servers string) {
 
 	var failures int
 	job := jobtest.Job(t, embedded.Options{
+		Logger:     strict.Logger(t, "poison record"),
 		Checkpoint: checkpoint.Options{Interval: time.Second, MinPause: 500 * time.Millisecond, Dir: t.TempDir()},
 		OnEvent: func(e embedded.Event) {
 			if e.Kind == embedded.Failed {

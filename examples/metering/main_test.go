@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -30,7 +31,7 @@ import (
 func at(hour, minute int) time.Time { return time.Date(2026, 1, 5, hour, minute, 0, 0, time.UTC) }
 
 func TestHourlyTotals(t *testing.T) {
-	h := streamtest.New(t, func(events stream.Stream[usage]) stream.Stream[total] {
+	h := streamtest.New(strict.T(t), func(events stream.Stream[usage]) stream.Stream[total] {
 		totals, late := hourlyTotals(events)
 		// A late event appears as a total with its id.
 		return stream.Union(totals, stream.Map(late, func(u usage) total { return total{Customer: "late " + u.ID} }))
@@ -51,7 +52,7 @@ func TestHourlyTotals(t *testing.T) {
 
 // A window stays open while another subtask is behind, so dedupe must stop the copy by itself.
 func TestDedupeStopsCopyOfForgottenID(t *testing.T) {
-	h := streamtest.Process(t, usage.customer, newDedupe, streamtest.Timestamps(usage.time))
+	h := streamtest.Process(strict.T(t), usage.customer, newDedupe, streamtest.Timestamps(usage.time))
 	late, event := streamtest.Side(h, lateTag), usage{"e1", "ann", 3, at(10, 15)}
 	h.Push(event)
 	h.Watermark(at(11, 0))
@@ -117,7 +118,7 @@ func TestRealMetering(t *testing.T) {
 			must(err)
 			must(client.ProduceSync(ctx, &kgo.Record{Topic: name, Value: value}).FirstErr())
 		}
-		job := jobtest.Job(t, embedded.Options{Parallelism: parallelism, Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond, Dir: checkpoints}}, o.build)
+		job := jobtest.Job(t, embedded.Options{Logger: strict.Logger(t), Parallelism: parallelism, Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond, Dir: checkpoints}}, o.build)
 		running, stop := context.WithCancel(configured)
 		ended := make(chan error)
 		go func() { err := job.Run(running); stop(); ended <- err }()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -19,7 +20,7 @@ var sample = options{"testdata/orders.jsonl", "testdata/payments.jsonl"}
 
 func TestOrdersAreJoinedWithTheirPayments(t *testing.T) {
 	var out strings.Builder
-	jobtest.Run(t, embedded.Options{Parallelism: 3}, func(job *stream.Job) { sample.build(job, &out) })
+	jobtest.Run(t, embedded.Options{Logger: strict.Logger(t), Parallelism: 3}, func(job *stream.Job) { sample.build(job, &out) })
 	want := []string{
 		`{"order":"R&D é","payment":"p5"}` + "\n",
 		`{"order":"at-once","payment":"p2"}` + "\n",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/examples/internal/strict"
 )
 
 // TestMain lets a test run its own binary as the job.
@@ -40,9 +41,11 @@ func TestEachNumberIsWrittenOnceDespiteACrash(t *testing.T) {
 	run := func(wantCode int, args ...string) {
 		t.Helper()
 		cmd := exec.Command(os.Args[0], append([]string{"run", "--out", dir, "--http", "off"}, args...)...)
-		if log, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != wantCode {
+		log, err := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != wantCode {
 			t.Fatalf("got %v, want the exit code %d:\n%s", err, wantCode, log)
 		}
+		strict.Check(t, string(log))
 	}
 	run(3, "--crash-at", "600")
 	run(0, "--parallelism", "3")

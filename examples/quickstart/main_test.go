@@ -3,9 +3,13 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/examples/internal/strict"
 )
 
 // TestMain lets the test binary act as the job, because the driver starts its own executable, and as
@@ -36,6 +40,15 @@ func TestQuickstartIsExactInAnUnusualEnvironment(t *testing.T) {
 	if left, err := os.ReadDir("relative[1]"); err != nil || len(left) > 1 {
 		t.Errorf("the temporary directory has %v, %v, want only the work directory", left, err)
 	}
+	logs, _ := fs.Glob(os.DirFS("relative[1]"), "*/job.log") // The pattern is valid.
+	if len(logs) != 1 {
+		t.Fatalf("the logs are %q, want one", logs)
+	}
+	log, err := os.ReadFile(filepath.Join("relative[1]", logs[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	strict.Check(t, string(log), "injected error")
 }
 
 func checkRun(t *testing.T, records, parallelism int, keep bool) {

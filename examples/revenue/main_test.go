@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -58,7 +59,7 @@ func TestRevenueFollowsTheTopics(t *testing.T) {
 	}
 	dir := t.TempDir()
 	start := func(parallelism int) *runner.Handle {
-		h, err := runner.Start(ctx, "revenue", func(j *stream.Job) { build(j, "", view) }, runner.WithParallelism(parallelism),
+		h, err := runner.Start(ctx, "revenue", func(j *stream.Job) { build(j, "", view) }, runner.WithParallelism(parallelism), runner.WithLogger(strict.Logger(t)),
 			runner.WithOption("kafka.bootstrap.servers", broker.Addr()), runner.WithOption("execution.checkpointing.dir", dir))
 		must(err)
 		return h

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -24,7 +25,7 @@ func TestSessionsArePrintedAsJSONLines(t *testing.T) {
 	for _, mode := range []stream.RuntimeMode{stream.Streaming, stream.Batch} {
 		o := options{input: "testdata/clicks.jsonl"}
 		var out strings.Builder
-		jobtest.Run(t, embedded.Options{Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
+		jobtest.Run(t, embedded.Options{Logger: strict.Logger(t), Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
 		got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 		slices.Sort(got)
 		if !slices.Equal(got, want) {

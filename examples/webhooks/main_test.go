@@ -7,15 +7,24 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
+
+// logVariable names the file for the log of the job, which the demo would discard.
+const logVariable = "WEBHOOKS_TEST_LOG"
 
 // TestMain lets the demo run the test's binary as the job.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "run" {
+		if log, err := os.OpenFile(os.Getenv(logVariable), os.O_WRONLY|os.O_APPEND, 0); err == nil {
+			os.Stderr = log
+		}
 		main()
 		return
 	}
@@ -34,10 +43,16 @@ The job is killed. The server of bob is repaired, and the job starts again.
   delivered: bob {"id":"e6"} traceparent="t6"
 The server of bob has received [e1 e3 e6].
 `
+	path := filepath.Join(t.TempDir(), "job.log")
+	expect.NoError(t, os.WriteFile(path, nil, 0o600))
+	t.Setenv(logVariable, path)
 	var out strings.Builder
 	if err := runDemo(t.Context(), &out); err != nil || out.String() != want {
 		t.Errorf("got %v and\n%s\nwant\n%s", err, &out, want)
 	}
+	log, err := os.ReadFile(path)
+	expect.NoError(t, err)
+	strict.Check(t, string(log), "503 Service Unavailable")
 }
 
 func TestOnlyPermanentFailuresAreRefusals(t *testing.T) {
