@@ -126,6 +126,9 @@ func (j *job) logOptions(log *slog.Logger) {
 	for _, w := range j.warnings() {
 		log.Warn(w)
 	}
+	for _, text := range j.graph.HiddenFields() {
+		log.Info(text)
+	}
 	var set, defaults []any
 	for _, v := range j.values.Values() {
 		if v.Origin.Layer == config.Default {

@@ -147,7 +147,7 @@ func TestFlinkSubmitFollowsTheJob(t *testing.T) {
 		map[string]response{detailsRoute: details("SUSPENDED", "CANCELED", 300)},
 		map[string]response{detailsRoute: details("FINISHED", "FINISHED", 400)})
 	h, code := c.submit(t, "--output", "json", "-p", "3")
-	wantOutput(t, h, code, exitDone, "does not report on the job", "reports on the job again", "the job needs 3 slots, but the cluster has 4, of which 2 are free", "/#/job/running/J/")
+	wantOutput(t, h, code, exitDone, "does not report on the job", "the job needs 3 slots, but the cluster has 4, of which 2 are free", "/#/job/running/J/")
 	var got []string
 	for text := range strings.Lines(h.out.String()) {
 		var l progressLine

@@ -409,8 +409,7 @@ func TestGraphCommand(t *testing.T) {
 			t.Fatalf("exit code %d: %s", code, h.err.String())
 		}
 		golden(t, "graph."+form, sites.ReplaceAllString(h.out.String(), "_test.go:N"))
-		if want := "test-job: warning: environment WEIR_STATE_BACKEND: state.backend is the old name of state.backend.type; use the new name\n" +
-			"test-job: warning: environment WEIR_STATE_BACKEND: state backend filesystem means heap; snapshots go to execution.checkpointing.dir\n"; h.err.String() != want {
+		if want := "test-job: warning: environment WEIR_STATE_BACKEND: state.backend is the old name of state.backend.type; use the new name\n"; h.err.String() != want {
 			t.Errorf("stderr %q", h.err.String())
 		}
 	}

@@ -21,7 +21,7 @@ func (p *program) showGraph(inv *invocation) int {
 	if j.configErr != nil {
 		p.report("the job cannot run with this configuration", j.configErr)
 	}
-	for _, w := range j.warnings() {
+	for _, w := range append(j.warnings(), j.graph.HiddenFields()...) {
 		p.warn(w)
 	}
 	var err error

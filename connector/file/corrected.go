@@ -93,7 +93,7 @@ func (e *enumerator) replace(old *oldVersion) ([]Split, error) {
 	queued := e.seen.queued(f)
 	switch {
 	case old.isUnread():
-		log.Warn("file source: a file changed before any of its records was read; only its new content is read")
+		log.Info("file source: a file changed before any of its records was read; only its new content is read")
 	case !e.assigning && !queued && e.config.resumes(f.Path) && old.resumable():
 		log.Warn("file source: a changed file continues at its stored positions, as file.ResumeChanged asks; its content before them is not read again",
 			"read_up_to", readUpTo(front))

@@ -132,7 +132,7 @@ func TestQueuedFileIsReplaced(t *testing.T) {
 				expect.NoError(t, w.run.Count(t.Context(), 1))
 				w.restart(func() { w.put("b", "new", time.Now().Add(time.Second)) })
 				w.reads("new")
-				w.warned(1, "WARN", "before any of its records was read")
+				w.warned(1, "INFO", "before any of its records was read")
 			})
 		}
 	}

@@ -64,7 +64,7 @@ func MaxRecord(bytes int) CSVOption {
 func MaxColumns(n int) CSVOption { return func(c *csvConfig) { c.maxColumns = max(1, n) } }
 
 // SkipEmptyRows skips rows in which all fields are blank, such as ",,". By default such a row is a
-// record if the struct can hold empty values, and is skipped otherwise; both cases log a warning.
+// record, with a warning, if the struct can hold empty values. Otherwise it is skipped.
 func SkipEmptyRows() CSVOption { return func(c *csvConfig) { c.skipEmpty = true } }
 
 // NullValues lists the texts that mark a missing value, such as "NA", "NULL" or `\N`. Such a value
@@ -279,8 +279,7 @@ func (r *csvReader[T]) skipsEmptyRow(err error) bool {
 		return true
 	case r.row.columns == 1: // This is a missing value rather than a gap between rows.
 		return false
-	case err != nil:
-		r.part.Warn("file source skips CSV rows in which all fields are empty; file.SkipEmptyRows does so without this warning")
+	case err != nil: // The row can be no record, so it is a gap between rows.
 		return true
 	}
 	r.part.Warn("file source reads CSV rows in which all fields are empty as records; file.SkipEmptyRows skips them")

@@ -109,7 +109,7 @@ func TestCSVOpenQuoteCostsOneLine(t *testing.T) {
 
 func TestCSVWarnings(t *testing.T) {
 	for content, warning := range map[string]string{
-		"V,W\n,\n": "file.SkipEmptyRows", "V,W\n2026-03-01,\n": "file.TimeZone", "V,W\n\"1,2\n3\",4\n": "several lines",
+		"V,W\n2026-03-01,\n": "file.TimeZone", "V,W\n\"1,2\n3\",4\n": "several lines",
 	} {
 		var log bytes.Buffer
 		start(t, source(CSV[value[time.Time]](), content, SkipUndecodable()), 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
@@ -119,10 +119,19 @@ func TestCSVWarnings(t *testing.T) {
 	}
 }
 
+func TestCSVIsQuietAboutGapsAndAlignedColumns(t *testing.T) {
+	var log bytes.Buffer
+	ctx := &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}
+	start(t, source(CSV[value[time.Time]](), "V,W\n,\n"), 1, nil, ctx).toEnd()
+	start(t, source(CSV[pair](), "A,B \n1,2 \n"), 1, nil, ctx).toEnd()
+	if strings.Contains(log.String(), "WARN") {
+		t.Errorf("logged %s", &log)
+	}
+}
+
 func TestCSVWarnsOfAmbiguousInput(t *testing.T) {
 	for warning, src := range map[string]*Files[pair]{
 		"stray quote":           source(CSV[pair](LazyQuotes()), "A,B\n1,\"x\n2,y\n3,\"z\"\n"),
-		"drops the spaces":      source(CSV[pair](), "A,B \n1,2 \n"),
 		"another separator":     source(CSV[pair](NoHeader()), "a|b,1\nc|d,2\ne|f\n"),
 		"looks like the header": source(CSV[pair](), "A,B,\nid,a,b\n1,2,3\n"),
 		"set file.Comma":        source(CSV[pair](NoHeader()), "Anna;1,50\nBob;2,75\n"),

@@ -134,7 +134,6 @@ func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error)
 			trimmed := strings.TrimSpace(h.names[at])
 			// Spaces around a name that the field does not ask for align the columns.
 			if trimmed != h.names[at] && name != h.names[at] {
-				parser.warn("file source drops the spaces around the values of a CSV column whose name has spaces around it; to keep them, give the field a csv tag with the exact name")
 				exact := set
 				set = func(text string) error { return exact(strings.TrimSpace(text)) }
 			}

@@ -110,7 +110,7 @@ func TestCorrectedFileIsNoOtherInput(t *testing.T) {
 		w.put("a", "1\n", epoch)
 		w.start(&connectortest.SourceSnapshot{Enumerator: data})
 		want(t, w.run.toEnd(), "1")
-		w.warned(1, "WARN", "only its new content is read")
+		w.warned(1, "INFO", "only its new content is read")
 	})
 }
 

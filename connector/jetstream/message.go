@@ -13,7 +13,7 @@ type Message struct {
 	Subject string
 	Data    []byte
 	// Header is nil if the message has no headers. The source removes the headers of atomic batches.
-	// The sink leaves out the headers whose names begin with "Nats-", and warns once. Such a header is an
+	// The sink leaves out the headers whose names begin with "Nats-", and logs that. Such a header is an
 	// instruction to the server, which could make it refuse a whole batch.
 	Header nats.Header
 	// Sequence and Time are assigned by the server when it stores the message. The sink ignores them.

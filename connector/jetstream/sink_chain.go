@@ -163,7 +163,7 @@ func (p *publisher) placeOfAnchor(ctx context.Context, c *chain, anchor *storedM
 		at = c.place
 	}
 	if at != (place{}) {
-		p.committer.Logger().Warn("the stream has deleted the marker of the JetStream sink, by its limits or a purge; the sink continues after the records that it has published",
+		p.committer.Logger().Info("the stream has deleted the marker of the JetStream sink, by its limits or a purge; the sink continues after the records that it has published",
 			"stream", p.config.stream, "checkpoint", at.Marker.Checkpoint())
 	}
 	return &at, nil

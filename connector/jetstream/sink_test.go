@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/natstest"
@@ -366,10 +367,11 @@ func TestRealForwardedHeaders(t *testing.T) {
 		m.Data, m.Header = []byte(v), header
 		return nil
 	}, URL(f.url)))
-	ctx, _, log := monitored(t)
+	log := make(lines, 100)
+	ctx := health.NewContext(deadline(t), health.NewMonitor(slog.New(slog.NewTextHandler(log, nil))))
 	expect.NoError(t, j.startIn(ctx))
 	expect.NoError(t, j.commit(j.write("a", "b")))
-	log.await(t, "leaves out the headers")
+	log.await(t, `level=INFO msg="the JetStream sink leaves out the headers`)
 	wantNext(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
 		emit(fmt.Sprint(string(m.Data), m.Header), 0)
 		return nil

@@ -24,8 +24,8 @@ type writer struct {
 	config   *sinkConfig
 	target   *target
 	lookedUp time.Time
-	// warnedOfHeaders keeps the cost of the warning away from later records.
-	warnedOfHeaders bool
+	// loggedHeaders keeps the cost of the warning away from later records.
+	loggedHeaders bool
 
 	message Message
 	// records and times hold the messages of one Write, and buffer their bytes.
@@ -121,9 +121,9 @@ func (w *writer) dropServerHeaders() {
 		}
 		delete(w.message.Header, name)
 	}
-	if copied && !w.warnedOfHeaders {
-		w.warnedOfHeaders = true
-		health.WarnOnce(w.ctx.Context(), "the JetStream sink leaves out the headers that begin with Nats-, which are instructions to the server; "+
+	if copied && !w.loggedHeaders {
+		w.loggedHeaders = true
+		health.Logger(w.ctx.Context()).Info("the JetStream sink leaves out the headers that begin with Nats-, which are instructions to the server; "+
 			"it needs no Nats-Msg-Id to prevent duplicates; to keep a value, copy it to a header with another name")
 	}
 }

@@ -102,7 +102,7 @@ func TestRealSourcePartitionsChangeDuringTheSnapshot(t *testing.T) {
 	f.wantLoaded()
 }
 
-func TestRealSourceWarnsOfItsSlotIfItEndsBeforeReading(t *testing.T) {
+func TestRealSourceNamesItsSlotIfItEndsBeforeReading(t *testing.T) {
 	const remedy = "weir postgres-slots drop"
 	f := newFollower(newDB(t, ""))
 	log := f.recordLog()

@@ -88,21 +88,28 @@ func (f *Factory) JSONMembers() map[string][]string {
 	return members
 }
 
-// Warnings names the parts of the stored types that are hidden or may change, for graph.Graph.Warnings.
+// Warnings names the parts of the stored types that may change, for graph.Graph.Warnings.
 func (f *Factory) Warnings() (warnings []string) {
 	for _, field := range f.states.all() {
-		format := field.Format
-		if format.ID == "json" && field.Type != nil && !slices.Contains(f.jsonStates(), field.Name) {
+		if field.Format.ID == "json" && field.Type != nil && !slices.Contains(f.jsonStates(), field.Name) {
 			warnings = append(warnings, exact.JSONWarnings(field.Type)...)
 		}
+	}
+	return warnings
+}
+
+// HiddenFields returns the texts of graph.Graph.HiddenFields.
+func (f *Factory) HiddenFields() (texts []string) {
+	for _, field := range f.states.all() {
+		format := field.Format
 		if field.Kind == entry.Slices {
 			format = entry.SliceFormat(format.Schema)
 		}
 		for _, stored := range append(accschema.RecordFormats(format.Schema), format) {
-			warnings = append(warnings, exact.Warnings(stored.Schema)...)
+			texts = append(texts, exact.Warnings(stored.Schema)...)
 		}
 	}
-	return warnings
+	return texts
 }
 
 // RestoreNotes implements stage.RestoreNoter.

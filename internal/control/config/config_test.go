@@ -8,30 +8,17 @@ import (
 	"time"
 )
 
-// Flink's name for the on-disk backend maps to lsm, with a warning.
-func TestRocksDBMeansLSM(t *testing.T) {
-	for _, name := range []string{"rocksdb", "RocksDB", "forst"} {
-		s := New()
-		if err := s.ParseFile("f", []byte("state.backend.type: "+name)); err != nil {
-			t.Fatal(err)
-		}
-		s.Resolve()
-		want := "file f:1: state backend rocksdb means lsm, which spills state that does not fit in memory to local disk"
-		if b := Get[string](s, StateBackend); b != LSM || !slices.Contains(s.Warnings(), want) {
-			t.Errorf("%s: backend %q, warnings %q", name, b, s.Warnings())
-		}
-	}
-}
-
-// Every backend name that Flink has used maps to a Weir backend, with a warning.
+// Every backend name that Flink has used maps to a Weir backend. Only snapshots in memory cause a warning.
 func TestNamesOfBackends(t *testing.T) {
-	const heap, memory, lsm = "means heap; snapshots go to execution.checkpointing.dir", "memory means heap with snapshots in memory", "rocksdb means lsm"
+	const heap, memory, lsm = "heap", "memory", "lsm"
 	for name, want := range map[string][2]string{
 		"hashmap":    {Heap, heap},
 		"filesystem": {Heap, heap},
 		"memory":     {Heap, memory},
 		"jobmanager": {Heap, memory},
 		"rocksdb":    {LSM, lsm},
+		"RocksDB":    {LSM, lsm},
+		"forst":      {LSM, lsm},
 		"org.apache.flink.runtime.state.hashmap.HashMapStateBackend":        {Heap, heap},
 		"org.apache.flink.runtime.state.hashmap.HashMapStateBackendFactory": {Heap, heap},
 		"org.apache.flink.runtime.state.filesystem.FsStateBackendFactory":   {Heap, heap},
@@ -50,8 +37,8 @@ func TestNamesOfBackends(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.Resolve()
-			warned := slices.ContainsFunc(s.Warnings(), func(w string) bool { return strings.Contains(w, want[1]) })
-			if b := Get[string](s, StateBackend); b != want[0] || !warned {
+			warned := slices.ContainsFunc(s.Warnings(), func(w string) bool { return strings.Contains(w, " means ") })
+			if b := Get[string](s, StateBackend); b != want[0] || warned != (want[1] == memory) {
 				t.Errorf("%s: %s: backend %q, warnings %q", key, name, b, s.Warnings())
 			}
 			if dir := Get[string](s, CheckpointDir); (dir == MemoryDir) != (want[1] == memory) {
@@ -250,7 +237,6 @@ execution.checkpointing.prefer-checkpoint-for-recovery: true
 		"file f:4: state.savepoints.dir is the old name of execution.checkpointing.savepoint-dir; use the new name",
 		"file f:5: execution.savepoint.path is the old name of execution.state-recovery.path; use the new name",
 		"file f:6: execution.checkpointing.prefer-checkpoint-for-recovery: it has no effect: recovery always prefers the newest checkpoint to a later savepoint, except that of a stop",
-		"file f:1: state backend filesystem means heap; snapshots go to execution.checkpointing.dir",
 	}
 	if got := s.Warnings(); !slices.Equal(got, want) {
 		t.Errorf("warnings:\n%s", strings.Join(got, "\n"))

@@ -246,10 +246,8 @@ func (s *Set) resolveBackend() {
 			s.replace(CheckpointDir, MemoryDir, b.Origin)
 		}
 	case backendFilesystem, backendHashMap:
-		s.warnf("%s: state backend %s means heap; snapshots go to %s", b.Origin, b.Text, CheckpointDir)
 		name = Heap
 	case backendRocksDB:
-		s.warnf("%s: state backend rocksdb means lsm, which spills state that does not fit in memory to local disk", b.Origin)
 	default:
 		return
 	}

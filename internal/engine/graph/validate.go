@@ -45,8 +45,8 @@ func (g *Graph) ValidateStreaming() error {
 	return errors.Join(v.errs...)
 }
 
-// Warnings returns what is legal but likely a mistake: results that nothing consumes, which is right for an operator
-// with side effects of its own, options without effect, and the hidden fields of stored types.
+// Warnings returns what is legal but likely a mistake: results that nothing consumes, options without effect, and codecs
+// that lose a part of a value.
 func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
@@ -56,13 +56,23 @@ func (g *Graph) Warnings() []string {
 	}
 	var out []string
 	for _, n := range g.Nodes {
-		if n.Role != Sink && !n.Served && !consumed[n] {
+		// An asynchronous call may be a write, whose results nothing needs.
+		if n.Role != Sink && !n.Served && !n.Asynchronous && !consumed[n] {
 			out = append(out, fmt.Sprintf("%s: nothing consumes the output of %s %q; end the stream with a sink, or remove it",
 				site(n), kind(n), n.Label()))
 		}
 	}
 	_, untimed := g.missingTimestamps()
-	return slices.Concat(g.BuildWarnings, out, untimed, g.connectorWarnings(), g.operatorWarnings())
+	return slices.Concat(g.BuildWarnings, out, untimed, g.connectorWarnings(), g.operatorTexts(storing.Warnings))
+}
+
+// HiddenFields returns a sentence for each hidden field of a stored type, which says whether snapshots have it.
+func (g *Graph) HiddenFields() []string { return g.operatorTexts(storing.HiddenFields) }
+
+// storing is the factory of an operator with state.
+type storing interface {
+	Warnings() []string
+	HiddenFields() []string
 }
 
 // connectorWarnings returns the warnings of the sources and sinks.
@@ -80,16 +90,16 @@ func warningOf(n *Node, text string) string {
 	return fmt.Sprintf("%s: %s %q: %s", site(n), kind(n), n.Label(), text)
 }
 
-// operatorWarnings returns the warnings of the factories that have the method Warnings. Many operators may store
-// the same type, so each text appears once, for the first operator.
-func (g *Graph) operatorWarnings() (out []string) {
+// operatorTexts returns the texts of all factories. Many operators may store the same type, so each text appears once, for
+// the first operator.
+func (g *Graph) operatorTexts(of func(storing) []string) (out []string) {
 	seen := map[string]bool{}
 	for _, n := range g.Nodes {
-		factory, ok := n.BodyIn(g.JSONForm).(interface{ Warnings() []string })
+		factory, ok := n.BodyIn(g.JSONForm).(storing)
 		if !ok {
 			continue
 		}
-		for _, text := range factory.Warnings() {
+		for _, text := range of(factory) {
 			if !seen[text] {
 				out = append(out, warningOf(n, text))
 			}

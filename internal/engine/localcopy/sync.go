@@ -131,7 +131,7 @@ func (c *Copy) awaitVerification() {
 		select {
 		case <-c.checked:
 		case <-timeout:
-			c.cfg.Logger.Warn("the run was too short to verify all checkpoint files that it restored from the "+
+			c.cfg.Logger.Info("the run was too short to verify all checkpoint files that it restored from the "+
 				"local copy; if all runs are this short, check the storage with weir checkpoints --verify",
 				"files", c.inheritedUnverified())
 			return

@@ -141,7 +141,7 @@ func (s *starter) warnIfMoved() {
 			"Transactions that attempts in the old location left open are not aborted: if the directory was moved, they may block readers until they time out or you abort them (weir kafka-transactions)",
 			"before", before, "now", now, "attempt", c.Attempt, "lineage before", c.Lineage, "lineage now", s.claim.Lineage)
 	case job != s.Job:
-		s.Logger.Warn("the job's directory was written under another name; if this is a copy and the job still runs there, stop one of the two: "+
+		s.Logger.Info("the job's directory was written under another name; if this is a copy and the job still runs there, stop one of the two: "+
 			"they share a lineage and abort each other's transactions", "before", before, "now", now, "attempt", c.Attempt)
 	}
 }

@@ -41,24 +41,20 @@ func (h *history) stoppedAfter(s Ref) bool {
 }
 
 // reportLeftovers logs the leftovers at the first attempt of a process. Call it after appending the restored record.
-// Those of this start are the way back from a bad deployment, so only older leftovers cause a warning.
 func (s *starter) reportLeftovers(from origin) {
 	if s.After > 0 {
 		return
 	}
-	now, log, count := s.ledger.history(), s.Logger.Info, 0
+	now, count := s.ledger.history(), 0
 	for i := range s.view.found {
 		f := &s.view.found[i]
 		if !now.isLeftover(f) || from.found != nil && from.ref.Same(f.ref) {
 			continue
 		}
 		count++
-		if s.view.isLeftover(f) && (len(s.view.unproven(f)) == 0 || now.stoppedAfter(f.ref)) {
-			log = s.Logger.Warn
-		}
 	}
 	if count > 0 {
-		log("earlier runs have left checkpoints that the retention does not delete; "+
+		s.Logger.Info("earlier runs have left checkpoints that the retention does not delete; "+
 			"weir checkpoints DIR lists them, and --prune deletes those that nothing needs",
 			"checkpoints", count, "dir", location.Join(s.Blobs.String(), s.Job))
 	}

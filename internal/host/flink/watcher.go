@@ -130,7 +130,6 @@ func (w *Watcher) Poll(ctx context.Context) ([]Event, error) {
 		err = w.noteError(Explain(err))
 		return w.events, err
 	case w.unreachable > 0:
-		w.warn("the cluster reports on the job again")
 		w.unreachable, w.unknown = 0, 0
 	}
 	if failures := exceptions.History.Entries; w.status.Starts > 0 && len(failures) > 0 {

@@ -95,7 +95,7 @@ func start(t *testing.T, o embedded.Options, build func(*stream.Job)) *running {
 	if o.Restart == nil {
 		o.Restart = checkpoint.None{}
 	}
-	o.StateBackend, o.Logger = embedded.Heap, slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	o.StateBackend, o.Logger = embedded.Heap, slog.New(slog.NewTextHandler(r, nil))
 	r.Job = jobtest.Job(t, o, build)
 	ctx, cancel := context.WithCancel(t.Context())
 	r.cancel = cancel
@@ -116,11 +116,19 @@ func (r *running) Write(p []byte) (int, error) {
 
 func (r *running) wantWarning(text string) {
 	r.t.Helper()
+	r.wantLogged(slog.LevelWarn, text)
+}
+
+func (r *running) wantLogged(level slog.Level, text string) {
+	r.t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !strings.Contains(r.log.String(), text) {
-		r.t.Errorf("no warning has %q:\n%s", text, &r.log)
+	for line := range strings.Lines(r.log.String()) {
+		if strings.Contains(line, "level="+level.String()) && strings.Contains(line, text) {
+			return
+		}
 	}
+	r.t.Errorf("no line of the level %v has %q:\n%s", level, text, &r.log)
 }
 
 func (r *running) wait() error { <-r.done; return r.err }

@@ -193,7 +193,7 @@ func (o *laterOp) AwaitWaiting() {
 		return
 	}
 	o.delaysEnd, o.backlog.changed = true, true
-	o.Context.Logger.Warn("the input has ended, and the job waits for the outcomes of the records that are being retried; "+
+	o.Context.Logger.Info("the input has ended, and the job waits for the outcomes of the records that are being retried; "+
 		"a stop without a drain would keep them for the next start", "records", o.backlog.records, "keys", o.backlog.keys)
 }
 

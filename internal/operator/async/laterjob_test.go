@@ -85,7 +85,7 @@ func TestEndOfTheInputWaitsForWaitingRecordsAndAStopKeepsThem(t *testing.T) {
 			}
 			r := start(t, o, job)
 			elapse(t, 30500*ms)
-			r.wantWarning("the input has ended, and the job waits for the outcomes")
+			r.wantLogged(slog.LevelInfo, "the input has ended, and the job waits for the outcomes")
 			wantGauges(r, 30*time.Second)
 			if n := r.Status().Checkpoints; mode == stream.Streaming && (n < 25 || out.Len() != 60) {
 				t.Errorf("%d checkpoints have published %d results", n, out.Len())

@@ -163,7 +163,8 @@ func TestTheBuildNamesHiddenFields(t *testing.T) {
 		in := streamtest.NewSource[nestedValue](t).Stream(j, "in")
 		stream.Print(in, "")
 		store(stream.KeyBy(in, func(nestedValue) int { return 0 }))
-		got := strings.Join(must(j.Build()).Warnings(), "\n")
+		g := must(j.Build())
+		got := strings.Join(append(g.Warnings(), g.HiddenFields()...), "\n")
 		_, text, _ := strings.Cut(want, ": ")
 		if !strings.Contains(got, want) || strings.Count(got, text) != 1 {
 			t.Errorf("want one warning with %s, got:\n%s", want, got)

@@ -64,7 +64,7 @@ func (r *Reader) releaseLog(ctx context.Context, slot string) error {
 		FROM pg_replication_slots WHERE slot_name = $1`, slot, pglogrepl.LSN(r.backlog.confirmed.Load()).String())
 	switch {
 	case client.HasClass(err, "0A", "42", "XX"): // A managed service may forbid or lack the function.
-		r.ctx.Logger().Warn("the server keeps the log of this run until the next run; "+
+		r.ctx.Logger().Info("the server keeps the log of this run until the next run; "+
 			"allow the role to call pg_replication_slot_advance", "slot", slot, "error", err)
 	case err != nil:
 		return err

@@ -335,7 +335,7 @@ func (e *enumerator) OldestRetained(checkpoint int64) error {
 
 func (e *enumerator) Close() error {
 	if (e.ready || e.mayHaveSlot) && !e.temporary {
-		e.ctx.Logger().Warn("the server keeps its log as long as the replication slot exists; if the job will never continue, run: weir postgres-slots drop " + e.slot)
+		e.ctx.Logger().Info("the server keeps its log as long as the replication slot exists; if the job will never continue, run: weir postgres-slots drop " + e.slot)
 	}
 	e.admin.disconnect()
 	e.monitor.disconnect()

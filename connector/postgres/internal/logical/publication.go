@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // This file finds out whether a publication passes all that the job reads. Older servers lack some columns
@@ -178,7 +179,8 @@ func (o *origin) warnOfLatePublication(ctx context.Context, version string, t *d
 	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // A beta has no minor version.
 	fixed := map[int]int{14: 18, 15: 13, 16: 9, 17: 5}[major]
 	if minor < fixed && !t.implicit && !slices.ContainsFunc(o.Tables, func(old tableSchema) bool { return old.Membership == t.schema.Membership }) {
-		o.warn(ctx, fmt.Sprintf("table %s is new in the publication, and a server before %d.%d can then omit its changes", t.Name, major, fixed), "a transaction was writing to it")
+		event := fmt.Sprintf("table %s is new in the publication, and a server before %d.%d can then omit its changes", t.Name, major, fixed)
+		health.Logger(ctx).Warn(o.doubt(event, "a transaction was writing to it"))
 	}
 }
 

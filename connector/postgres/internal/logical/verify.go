@@ -33,9 +33,9 @@ func (o *origin) refuse(format string, args ...any) error {
 		cause, o.Snapshot+1)
 }
 
-// warn reports an event that the server does not tell apart from a harmful event, which is the condition.
-func (o *origin) warn(ctx context.Context, event, condition string) {
-	health.Logger(ctx).Warn(fmt.Sprintf("%s; if %s, rows may be wrong: start the job with -Dpostgres.snapshot=%d", event, condition, o.Snapshot+1))
+// doubt describes an event that the server does not tell apart from a harmful event, which is the condition.
+func (o *origin) doubt(event, condition string) string {
+	return fmt.Sprintf("%s; if %s, rows may be wrong: start the job with -Dpostgres.snapshot=%d", event, condition, o.Snapshot+1)
 }
 
 // verifyCatalog compares the catalog with o, records it in o, and requests the reloads that its changes need.
@@ -278,7 +278,7 @@ func (o *origin) recordServerStart(ctx context.Context, conn *client.Connection)
 	before := o.ServerStart
 	err := conn.QueryRow(ctx, `SELECT pg_postmaster_start_time()::text`).Scan(&o.ServerStart)
 	if before != "" && before != o.ServerStart {
-		o.warn(ctx, "the server has restarted during the initial load, which is harmless by itself", "its files were restored from a backup")
+		health.Logger(ctx).Info(o.doubt("the server has restarted during the initial load, which is harmless by itself", "its files were restored from a backup"))
 	}
 	return err
 }
