@@ -53,7 +53,7 @@ func BenchmarkCSV(b *testing.B) {
 	for i := range orders {
 		orders[i] = order{int64(i) * 7919, "customer-12345", "a product with a name", float64(i) / 4}
 	}
-	a := start(b, New(localOutput(b).to, CSV[order]()), 1)
+	a := start(b, New(localOutput(b).to, CSV[order](KeepFormulas())), 1)
 	for batches := 1; b.Loop(); batches++ {
 		check(b, a.writer.Write(orders, times))
 		if batches%4096 == 0 {

@@ -32,6 +32,10 @@ func NoHeader() CSVOption { return func(l *csvLayout) { l.noHeader = true } }
 // fields are not changed, nor is a number that a MarshalText method returns.
 func EscapeFormulas() CSVOption { return func(l *csvLayout) { l.escapeFormulas = true } }
 
+// KeepFormulas writes all text unchanged. Use it for files that programs read. A spreadsheet program
+// may run text that begins with "=" as a formula; see [EscapeFormulas].
+func KeepFormulas() CSVOption { return func(l *csvLayout) { l.keepFormulas = true } }
+
 // CSV returns a format that writes structs as rows of RFC 4180, with LF as the line end, in files
 // that end in ".csv".
 //
@@ -40,6 +44,9 @@ func EscapeFormulas() CSVOption { return func(l *csvLayout) { l.escapeFormulas =
 // excludes a field, and so does json:"-" without a csv tag. A field may be a string, a bool, a
 // number, a time.Time (RFC 3339 in UTC), an encoding.TextMarshaler, or a pointer to one of these. A
 // nil pointer is an empty value. T may be a pointer to a struct; a nil record is a bad record.
+//
+// If a column is a string or an encoding.TextMarshaler other than time.Time, pass either
+// [EscapeFormulas] or [KeepFormulas]. Otherwise the sink refuses the format.
 //
 // A record is a bad record if it contains text that is not valid UTF-8 or a time outside the years
 // 0 to 9999, or if a MarshalText method fails.
@@ -73,6 +80,7 @@ type csvLayout struct {
 	comma          rune
 	noHeader       bool
 	escapeFormulas bool
+	keepFormulas   bool
 	columns        []csvColumn
 	// quoted is true for the bytes that require quotes around a text.
 	quoted [256]bool
@@ -82,6 +90,8 @@ type csvColumn struct {
 	name   string
 	field  erased.Field
 	append cellAppender
+	// isText is true if a value can be any text.
+	isText bool
 }
 
 func newCSVLayout(t reflect.Type, opts []CSVOption) (*csvLayout, error) {
@@ -105,7 +115,23 @@ func newCSVLayout(t reflect.Type, opts []CSVOption) (*csvLayout, error) {
 	if len(l.columns) == 0 {
 		return nil, fmt.Errorf("%s has no exported field for CSV to write", t)
 	}
+	if err := l.checkFormulas(t); err != nil {
+		return nil, err
+	}
 	return l, nil
+}
+
+// checkFormulas requires a choice for text, because no default suits both spreadsheets and programs.
+func (l *csvLayout) checkFormulas(t reflect.Type) error {
+	if l.escapeFormulas && l.keepFormulas {
+		return errors.New("filesink.EscapeFormulas and filesink.KeepFormulas exclude each other; remove one")
+	}
+	text := slices.IndexFunc(l.columns, func(c csvColumn) bool { return c.isText })
+	if text < 0 || l.escapeFormulas || l.keepFormulas {
+		return nil
+	}
+	return fmt.Errorf("the CSV column %q of %s holds text, which a spreadsheet program could run as a formula; pass filesink.EscapeFormulas() "+
+		"to filesink.CSV if people open the files, or filesink.KeepFormulas() if programs read them", l.columns[text].name, t)
 }
 
 // addColumns adds the fields of the record type.
@@ -130,7 +156,7 @@ func (l *csvLayout) addColumns(t reflect.Type) error {
 		if appender == nil {
 			return fmt.Errorf("CSV cannot write field %s.%s of type %s; give the type a MarshalText method, or exclude the field with the tag csv:\"-\"", t, f.Path, f.Type)
 		}
-		l.columns = append(l.columns, csvColumn{name, erased.FieldOf(t, f.Index...), appender})
+		l.columns = append(l.columns, csvColumn{name, erased.FieldOf(t, f.Index...), appender, isText(f.Type)})
 	}
 	return nil
 }

@@ -37,6 +37,14 @@ func hasMarshalText(t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
+// isText reports whether the values of a field type can be any text.
+func isText(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t != reflect.TypeFor[time.Time]() && (t.Kind() == reflect.String || marshalsText(t))
+}
+
 // appenderOf returns the appender of a field type, or nil if CSV cannot write the type.
 func (l *csvLayout) appenderOf(t reflect.Type) cellAppender {
 	if t == reflect.TypeFor[time.Time]() {

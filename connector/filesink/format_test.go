@@ -112,7 +112,7 @@ func TestCSV(t *testing.T) {
 		Ignored chan int `csv:"-"`
 	}
 	rows := []row{{Text: "=1+2", N: -5, F: -1.5, Big: big.NewInt(-7)}, {Text: "\xff"}, {Text: ` @a"b`}, {Custom: failingText{true}}, {Text: "-3", F: 1e21}}
-	wantEncoded(t, CSV[row](), rows, "=text,n,F,Big,Custom\n=1+2,-5,-1.5,-7,=ok\n\" @a\"\"b\",0,0.0,,=ok\n-3,0,1e+21,,=ok\n", 1, 3)
+	wantEncoded(t, CSV[row](KeepFormulas()), rows, "=text,n,F,Big,Custom\n=1+2,-5,-1.5,-7,=ok\n\" @a\"\"b\",0,0.0,,=ok\n-3,0,1e+21,,=ok\n", 1, 3)
 	wantEncoded(t, CSV[row](EscapeFormulas(), Comma(';')), rows, `"'=text";n;F;Big;Custom
 "'=1+2";-5;-1.5;-7;"'=ok"
 "' @a""b";0;0.0;;"'=ok"
@@ -120,6 +120,10 @@ func TestCSV(t *testing.T) {
 `, 1, 3)
 	type single struct{ At *time.Time }
 	wantEncoded(t, CSV[single](NoHeader()), []single{{}, {new(time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC))}}, "\"\"\n", 1)
+	wantRefused(t, CSV[row](), "pass filesink.EscapeFormulas() to filesink.CSV if people open the files, or filesink.KeepFormulas()")
+	wantRefused(t, CSV[struct{ Note *string }](), `column "Note"`)
+	wantRefused(t, CSV[struct{ Custom failingText }](), `column "Custom"`)
+	wantRefused(t, CSV[row](EscapeFormulas(), KeepFormulas()), "exclude each other")
 	wantRefused(t, CSV[struct{ L []int }](), "cannot write field")
 	wantRefused(t, CSV[struct{ n int }](), "no exported field")
 	wantRefused(t, CSV[struct{ *single }](), "embedded pointer")
@@ -168,9 +172,9 @@ func TestFileSourceReadsTheOutput(t *testing.T) {
 	onBothStores(t, func(t *testing.T, newOutput func(testing.TB) output) {
 		for _, how := range []Compression{Uncompressed, Gzip, Zstd} {
 			for writeAs, readAs := range map[Format[visit]]file.Format[visit]{
-				JSONLines[visit]():      file.JSONLines[visit](),
-				CSV[visit]():            file.CSV[visit](),
-				CSV[visit](Comma('\t')): file.CSV[visit](),
+				JSONLines[visit]():                      file.JSONLines[visit](),
+				CSV[visit](KeepFormulas()):              file.CSV[visit](),
+				CSV[visit](Comma('\t'), KeepFormulas()): file.CSV[visit](),
 			} {
 				out := newOutput(t)
 				writeVisits(t, out, writeAs, how)
@@ -192,7 +196,7 @@ func TestFileSourceReadsUnusualCSVValues(t *testing.T) {
 	type single struct{ Text string }
 	rows := []single{{""}, {"a\nb"}, {"\r"}, {" "}, {"#"}, {`"`}, {"\uFEFF"}, {"sep=;"}, {""}}
 	out := localOutput(t)
-	a := start(t, New(out.to, CSV[single]()), 1)
+	a := start(t, New(out.to, CSV[single](KeepFormulas())), 1)
 	a.commit(a.barrier(rows...))
 	if got := read(t, source(out, file.CSV[single]())); !slices.Equal(got, rows) {
 		t.Errorf("got %q", got)
@@ -228,14 +232,14 @@ func TestCSVKeepsFieldsBesideAnEmbeddedMarshaler(t *testing.T) {
 		Meta
 		N int
 	}
-	wantEncoded(t, CSV[embedded](), []embedded{{Meta{time.Unix(0, 0), "ann"}, 1}}, "Time,User,N\n1970-01-01T00:00:00Z,ann,1\n")
+	wantEncoded(t, CSV[embedded](KeepFormulas()), []embedded{{Meta{time.Unix(0, 0), "ann"}, 1}}, "Time,User,N\n1970-01-01T00:00:00Z,ann,1\n")
 	wantRefused(t, CSV[struct{ M Meta }](), "would omit the other fields")
 	wantRefused(t, CSV[struct{ M *Meta }](), "cannot write field")
 	type unexported struct {
 		failingText
 		Wrapped struct{ failingText }
 	}
-	wantEncoded(t, CSV[unexported](), []unexported{{}}, "failingText,Wrapped\n=ok,=ok\n")
+	wantEncoded(t, CSV[unexported](KeepFormulas()), []unexported{{}}, "failingText,Wrapped\n=ok,=ok\n")
 }
 
 func TestCSVOfPointersOmitsFieldsThatJSONOmits(t *testing.T) {
@@ -243,7 +247,7 @@ func TestCSVOfPointersOmitsFieldsThatJSONOmits(t *testing.T) {
 		Password string `json:"-"`
 		User     string `json:"-" csv:"user"`
 	}
-	wantEncoded(t, CSV[*row](), []*row{nil, {"secret", "ann"}}, "user\nann\n", 0)
+	wantEncoded(t, CSV[*row](KeepFormulas()), []*row{nil, {"secret", "ann"}}, "user\nann\n", 0)
 }
 
 func TestOpaqueMessagesAsJSONLines(t *testing.T) {

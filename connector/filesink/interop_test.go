@@ -15,7 +15,7 @@ func TestInteropOutput(t *testing.T) {
 		t.Skip("WEIR_PYTHON is not set")
 	}
 	root := t.TempDir()
-	for _, format := range []Format[visit]{JSONLines[visit](), CSV[visit]()} {
+	for _, format := range []Format[visit]{JSONLines[visit](), CSV[visit](KeepFormulas())} {
 		for _, how := range []Compression{Uncompressed, Gzip, Zstd} {
 			writeVisits(t, output{t: t, to: Local(filepath.Join(root, "out"+format.Extension()+how.extension()))}, format, how)
 		}

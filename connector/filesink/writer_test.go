@@ -223,7 +223,7 @@ func TestWriteDoesNotAllocatePerRecord(t *testing.T) {
 	for i := range times {
 		times[i] = int64(i%2) * time.Hour.Milliseconds()
 	}
-	a := start(t, New(localOutput(t).to, CSV[row](), FolderByTime("15")).WithFolder(func(row) string { return "x" }), 1)
+	a := start(t, New(localOutput(t).to, CSV[row](KeepFormulas()), FolderByTime("15")).WithFolder(func(row) string { return "x" }), 1)
 	if allocations := testing.AllocsPerRun(10, func() { check(t, a.writer.Write(rows, times)) }); allocations > 10 {
 		t.Errorf("%v allocations for 1,000 records", allocations)
 	}
@@ -232,7 +232,7 @@ func TestWriteDoesNotAllocatePerRecord(t *testing.T) {
 func TestDeadLetterHoldsTheWholeRecord(t *testing.T) {
 	type row struct{ Note *string }
 	dead := localOutput(t)
-	a := start(t, New(localOutput(t).to, CSV[row](), DeadLetters(dead.to)), 1)
+	a := start(t, New(localOutput(t).to, CSV[row](KeepFormulas()), DeadLetters(dead.to)), 1)
 	a.commit(a.barrier(row{new("a\xff")}))
 	if line := dead.files(false)[dead.names(false)[0]]; !strings.Contains(line, `"record":"{Note:&\"a\\xff\"}"`) {
 		t.Errorf("got %s", line)

@@ -88,8 +88,8 @@ type refusals map[string]string
 func checkShape[T any](t *testing.T, record T, wantFields string, refused refusals) {
 	t.Helper()
 	for name, roundTrip := range map[string]func(T) ([]T, error){
-		"csv":                  throughFile(t, filesink.CSV[T](), file.CSV[T]()),
-		"csv without a header": throughFile(t, filesink.CSV[T](filesink.NoHeader()), file.CSV[T](file.NoHeader())),
+		"csv":                  throughFile(t, filesink.CSV[T](filesink.KeepFormulas()), file.CSV[T]()),
+		"csv without a header": throughFile(t, filesink.CSV[T](filesink.NoHeader(), filesink.KeepFormulas()), file.CSV[T](file.NoHeader())),
 		"parquet":              throughFile(t, parquet.SinkFormat[T](parquet.Snappy), parquet.Format[T]()),
 		"avro":                 throughAvro[T],
 	} {
