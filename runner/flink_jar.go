@@ -86,7 +86,8 @@ func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsEr
 		// The general errors suggest remedies that a cluster refuses, such as checkpoints in memory.
 		configErr = errors.Join(remote.ErrNoSharedDir, configErr)
 	}
-	if err := errors.Join(configErr, r.check(j), p.checkForFlink(inv, j), optionsErr, shipped.checkText(), settingsErr, flagsErr); err != nil {
+	shippedErr := errors.Join(shipped.checkText(), shipped.checkSecrets(j.values, settings))
+	if err := errors.Join(configErr, r.check(j), p.checkForFlink(inv, j), optionsErr, shippedErr, settingsErr, flagsErr); err != nil {
 		p.report("invalid configuration", err)
 		return nil, exitUsage
 	}
@@ -101,7 +102,7 @@ func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsEr
 		p.report("cannot encode the job's options", err)
 		return nil, exitFailed
 	}
-	for _, w := range slices.Concat(j.warnings(), j.flinkWarnings(), shipped.secretWarnings(j.values)) {
+	for _, w := range slices.Concat(j.warnings(), j.flinkWarnings()) {
 		p.warn(w)
 	}
 	return &flink.Jar{Job: data, Plan: flink.Plan{

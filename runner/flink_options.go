@@ -2,7 +2,9 @@ package runner
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
 	"regexp"
@@ -122,30 +124,55 @@ func (s *shippedJob) checkText() error {
 	return nil
 }
 
-var secretFlagName = regexp.MustCompile(`(?i)(password|secret|token)$`)
+var (
+	secretFlagName = regexp.MustCompile(`(?i)(password|secret|token)$`)
+	// passwordSetting matches a password in a connection string of PostgreSQL that is not a URL.
+	passwordSetting = regexp.MustCompile(`(?i)password\s*=`)
+)
 
-// secretWarnings names the secrets that go into the jar.
-func (s *shippedJob) secretWarnings(values *config.Set) []string {
-	const exposed = "the jar contains %s, which anyone with access to the cluster or the jar can read; %s"
-	var flags, warnings []string
+// containsSecret reports whether a value has a URL or a connection string with a secret.
+func containsSecret(value string) bool {
+	return redact.Text(value) != value || passwordSetting.MatchString(value)
+}
+
+// checkSecrets returns an error for each secret that would go into the jar. settings holds the options for Flink.
+func (s *shippedJob) checkSecrets(values *config.Set, settings map[string]string) error {
+	var errs []error
+	refuse := func(name, remedy string) {
+		errs = append(errs, fmt.Errorf("%s has a secret, which anyone with access to the cluster or the jar could read: %s", name, remedy))
+	}
+	const withoutSecret = "remove the secret from the value, and give the credentials to the JobManagers and TaskManagers"
 	for _, o := range s.Options {
-		if values.Value(o.Key).Text == "***" || redact.Text(o.Value) != o.Value {
-			remedy := "instead, set " + config.Env(o.Key) + " in the environment of the JobManagers and TaskManagers"
-			if file := config.SecretFile(o.Key); file != "" {
-				remedy = "instead, set " + file + " to a file that the JobManagers and TaskManagers have"
-			}
-			warnings = append(warnings, fmt.Sprintf(exposed, o.Key, remedy))
+		v := values.Value(o.Key)
+		isSecret := v.Text == "***"
+		if o.Key == config.PostgresURL { // A connection string is never shown, but it need not have a password.
+			isSecret = redact.URL(o.Value) != o.Value
 		}
+		if !isSecret && !containsSecret(o.Value) {
+			continue
+		}
+		remedy := withoutSecret
+		if file := config.SecretFile(o.Key); file != "" {
+			remedy = "remove it, and set " + file + " to a file that the JobManagers and TaskManagers have"
+		}
+		refuse(fmt.Sprintf("%s: %s", v.Origin, o.Key), remedy)
+	}
+	// Flink gets the savepoint directory even if the job's code sets it.
+	setByCode := values.Value(config.SavepointDir).Origin.Layer == config.Code
+	if setByCode && slices.ContainsFunc(slices.Collect(maps.Values(settings)), containsSecret) {
+		refuse(config.SavepointDir, withoutSecret)
 	}
 	for _, f := range s.Flags {
-		if secretFlagName.MatchString(f.Name) || redact.Text(f.Value) != f.Value {
-			flags = append(flags, dashes(f.Name))
+		const fromFile = "let the job read it from a file on the cluster"
+		isSwitch := f.Value == "" || f.Value == "true" || f.Value == "false"
+		switch {
+		case containsSecret(f.Value):
+			refuse(dashes(f.Name), fromFile)
+		case secretFlagName.MatchString(f.Name) && !isSwitch:
+			refuse(dashes(f.Name), fromFile+"; if it is no secret, give the flag a name that does not end in password, secret or token")
 		}
 	}
-	if len(flags) > 0 {
-		warnings = append(warnings, fmt.Sprintf(exposed, "the value of "+strings.Join(flags, ", "), "instead, let the job read secrets from files on the cluster"))
-	}
-	return warnings
+	return errors.Join(errs...)
 }
 
 // passwordIsOnCluster reports whether the options name a Kafka user but no password. At submit, the

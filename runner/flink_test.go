@@ -87,7 +87,7 @@ func TestFlinkRefusalsAndWarnings(t *testing.T) {
 		{"", noWireForm, exitFailed, "WireCodec"},
 		{"--binary dynamic", buildPipe, exitDone, "CGO_ENABLED=0"},
 		{"-Dexecution.stop.timeout=1s", buildPipe, exitDone, "execution.stop.timeout has no effect on Flink"},
-		{"-Dpostgres.url=hunter2", buildPipe, exitDone, "set postgres.url-file to a file"},
+		{"-Dpostgres.url=postgres://ann:hunter2@db", buildPipe, exitUsage, "set postgres.url-file to a file"},
 		{"-Dkafka.sasl.mechanism=PLAIN -Dkafka.sasl.username=me", buildPipe, exitDone, "unless WEIR_KAFKA_SASL_PASSWORD is set"},
 	} {
 		h := newHarness(tc.build, nil)
@@ -117,7 +117,7 @@ func TestFlinkJarConfiguresTheChild(t *testing.T) {
 	for i := range jars {
 		h := newHarness(buildPipe, nil, options...)
 		h.leadingArgs = []string{"job"}
-		h.environ = []string{"WEIR_POSTGRES_URL=hunter2", "WEIR_EXECUTION_CHECKPOINTING_TOLERABLE_FAILED_CHECKPOINTS=infinite", "WEIR_STATE_BACKEND_LSM_MEMORY=3mb"}
+		h.environ = []string{"WEIR_POSTGRES_URL=host=db", "WEIR_EXECUTION_CHECKPOINTING_TOLERABLE_FAILED_CHECKPOINTS=infinite", "WEIR_STATE_BACKEND_LSM_MEMORY=3mb"}
 		code := h.run(strings.Fields("flink jar --topic a job.jar --slow --topic b --binary dynamic --binary amd64 --checkpoint-interval 0 --rewind=2 -s file:/s/savepoint-0a1b2c-0123456789ab" +
 			" -Drestart-strategy.type=fixed-delay -Drestart-strategy.fixed-delay.attempts=infinite"))
 		wantOutput(t, h, code, exitDone)
@@ -162,7 +162,7 @@ func TestFlinkJarConfiguresTheChild(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 	if !slices.Equal(topics, []string{"a", "b"}) || !slow || j.logLevel() != slog.LevelDebug ||
-		postgres.URL() != "hunter2" || postgres.OverridesCode || j.kafka.Brokers[0] != "file:1" || j.kafka.BrokersOverrideCode {
+		postgres.URL() != "host=db" || postgres.OverridesCode || j.kafka.Brokers[0] != "file:1" || j.kafka.BrokersOverrideCode {
 		t.Errorf("got topics %v, slow %v, level %v, %+v, %+v", topics, slow, j.logLevel(), postgres, j.kafka)
 	}
 }

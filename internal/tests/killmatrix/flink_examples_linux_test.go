@@ -277,9 +277,11 @@ func (r exampleRun) metering() (rows []string) {
 		r.must(err)
 		r.produce(c.address, topic, string(event))
 	}
+	urlFile := filepath.Join(r.TempDir(), "url")
+	r.must(os.WriteFile(urlFile, []byte(db.url), 0o600))
 	printed := r.run(func() bool {
 		rows = query(db, "SELECT hourly_usage::text FROM hourly_usage", pgx.RowTo[string])
 		return len(rows) > 0
-	}, "--topic", topic, "--parallelism", "2", "-Dkafka.bootstrap.servers="+c.address, "-Dpostgres.url="+db.url)
+	}, "--topic", topic, "--parallelism", "2", "-Dkafka.bootstrap.servers="+c.address, "-Dpostgres.url-file="+urlFile)
 	return append(rows, printed...)
 }
