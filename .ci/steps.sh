@@ -290,6 +290,7 @@ step_sinks() {
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
   real_tests ./internal/tests/destinations ^TestRealPostgres "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./internal/tests/leaks ^TestRealPostgres "WEIR_POSTGRES=$work/postgres"
   # The campaigns mostly wait, so three run at once.
   concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
   concurrently 'sink_matrix RandomMoments|Stops files'{,-s3}
@@ -453,6 +454,7 @@ step_jetstream() {
   real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -parallel=8"
   real_tests ./examples/jetstream ^TestReal
   real_tests ./internal/tests/destinations ^TestRealJetStream "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./internal/tests/leaks ^TestRealJetStream
 }
 
 # Runs the JetStream tests with the race detector, on a slow link and on NATS 2.12. It then runs the whole kill matrix

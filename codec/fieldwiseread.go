@@ -149,7 +149,7 @@ func (r *fieldReader) number(kind nodeKind, v reflect.Value) {
 		case kind == uintNode && !v.OverflowUint(uint64(x)):
 			v.SetUint(uint64(x))
 		default:
-			r.fail(fmt.Errorf("%d overflows %v", x, v.Type()))
+			r.fail(fmt.Errorf("value %d overflows %v", x, v.Type()))
 		}
 	}
 }

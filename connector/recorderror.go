@@ -11,6 +11,9 @@ import (
 // RecordError reports a record that a sink can never write, for example because it cannot be
 // encoded or violates a constraint. It matches [ErrFatal] in errors.Is, because a restart would
 // produce the same record.
+//
+// Unless bad-records.log-content is set, the job hides the key, the record and the values that Err
+// quotes, in its log and in the text of the error that it returns.
 type RecordError struct {
 	// Key identifies the record. It is empty if the sink knows no key.
 	Key string

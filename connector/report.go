@@ -22,14 +22,16 @@ type Counter interface {
 
 // ReportSkipped counts n records that the connector skips. The job logs a rate-limited warning with
 // the identity of the first record and the cause. A source identifies a record by its position, a
-// sink by its key and event time. ReportSkipped may be called from any goroutine.
+// sink by its key and event time. Put each value from the record in quotes, as %q does: the job hides
+// such values unless bad-records.log-content is set. ReportSkipped may be called from any goroutine.
 //
 // If the key bad-records.ID.max-per-hour or stream.MaxBadRecordsPerHour sets a limit, the records count
 // toward it. Above the limit, a reader or a writer fails before its next snapshot, and a committer when
 // Commit returns.
 func ReportSkipped(c Counter, n int64, record string, cause error) {
-	if drops := health.DropsOf(c.Context(), health.Skipped); drops.NeedsExample() {
-		drops.SetExample(record, fmt.Sprint(printable.Cause(cause)))
+	ctx := c.Context()
+	if drops := health.DropsOf(ctx, health.Skipped); drops.NeedsExample() {
+		drops.SetExample(health.Message(ctx, record), health.Message(ctx, fmt.Sprint(printable.Cause(cause))))
 	}
 	c.Count(SkippedCounter, n)
 }

@@ -246,7 +246,7 @@ func (m *broadcastMap[K, V]) Encode() ([][]byte, error) {
 		}
 		all = snapshot.AppendItem(all, m.keys.Size, key)
 		if value, err = m.values.Codec.Append(value[:0], erased.Borrow(erased.RefTo(&p.val))); err != nil {
-			return nil, fmt.Errorf("encode the value of key %s: %w", printable.Value(p.key), err)
+			return nil, fmt.Errorf("encode the value of key %s: %w", printable.Quoted(p.key), err)
 		}
 		if size > 0 && len(value) != size {
 			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", m.values.Type, size, len(value))
@@ -303,19 +303,19 @@ func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv cell.Conversion
 	}
 	value, rest, err := snapshot.Item(data, conv.Size)
 	if err != nil {
-		return nil, fmt.Errorf("value of key %s: %w", printable.Value(k), err)
+		return nil, fmt.Errorf("value of key %s: %w", printable.Quoted(k), err)
 	}
 	var v V
 	err = m.values.DecodeStored(conv, value, erased.RefTo(&v))
 	if err != nil {
-		return nil, fmt.Errorf("decode the value of key %s: %w", printable.Value(k), err)
+		return nil, fmt.Errorf("decode the value of key %s: %w", printable.Quoted(k), err)
 	}
 	key, err := m.keys.Bytes(k) // the stored bytes may not be canonical
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := m.index[string(key)]; ok {
-		return nil, fmt.Errorf("duplicate key %s", printable.Value(k))
+		return nil, fmt.Errorf("duplicate key %s", printable.Quoted(k))
 	}
 	m.put(key, k, v)
 	return rest, nil

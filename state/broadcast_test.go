@@ -187,8 +187,8 @@ func TestBroadcastCorrupt(t *testing.T) {
 		says string
 	}{
 		"key cut off":   {item("a", "1", "b")[:5], "entry 2: key"},
-		"value missing": {item("a", "1", "b"), "entry 2: value of key b"},
-		"twice":         {item("a", "1", "a", "2"), "duplicate key a"},
+		"value missing": {item("a", "1", "b"), `entry 2: value of key "b"`},
+		"twice":         {item("a", "1", "a", "2"), `duplicate key "a"`},
 	} {
 		r, b := newBroadcast[string, string](t)
 		s := b.m.Describe()

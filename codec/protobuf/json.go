@@ -65,7 +65,7 @@ func (c jsonCodec[M]) Decode(src []byte) (zero M, _ error) {
 	}
 	if !c.warned.Swap(true) {
 		health.Logger(c.ctx).Warn("JSON records have members or enum values that the Protobuf message lacks, "+
-			"and they are ignored; to keep them, update the .proto file", "type", name, "first", printable.Cause(refusal))
+			"and they are ignored; to keep them, update the .proto file", "type", name, "first", health.Message(c.ctx, printable.Cause(refusal).Error()))
 	}
 	return v.(M), nil
 }

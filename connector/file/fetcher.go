@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // batchRecords is the maximum number of records in a batch.
@@ -197,7 +198,7 @@ func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
 		case f.config.undecodable != nil:
 			bad := Undecodable{Path: p.Path, Position: at.position, Line: at.line, Raw: slices.Clone(raw), Err: err}
 			if err := f.config.undecodable(bad); err != nil {
-				return fmt.Errorf("the file.OnUndecodable handler failed at %s: %w", at, err)
+				return fmt.Errorf("the file.OnUndecodable handler failed at %s: %w", at, redact.AboutRecord(err))
 			}
 		case !f.config.skip:
 			return badrecord.WithRemedy(f.ctx, failing(at, raw, err))

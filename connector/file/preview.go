@@ -3,12 +3,14 @@ package file
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/watermark"
 )
@@ -106,7 +108,7 @@ func (e *enumerator) firstWatermark(ctx context.Context, s Split) (first int64) 
 	defer func() {
 		if cause := recover(); cause != nil { // The job may set the record aside, so this is no warning.
 			e.ctx.Logger().Info("a panic ended the search for the first event time of a split, so the split is read first",
-				"split", s.SplitID(), "panic", printable.Value(cause), "stack", string(debug.Stack()))
+				"split", s.SplitID(), "panic", printable.Value(health.Message(ctx, fmt.Sprint(cause))), "stack", string(debug.Stack()))
 		}
 	}()
 	p := NewPart(ctx, e.storage, s.At(Begin, 0), e.config.compression)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
@@ -83,7 +84,7 @@ func (s *fileSet) openRecordFile(folder string) (*openFile, error) {
 	}
 	if hasEmptyPartition(folder) && !s.config.warnedFolder.Swap(true) {
 		s.ctx.Logger().Warn("Spark cannot read the destination, because a folder has an empty column or value; build the folder with filesink.HiveFolder",
-			"folder", folder, "destination", s.config.to.name)
+			"folder", health.Value(s.ctx.Context(), folder), "destination", s.config.to.name)
 	}
 	s.byFolder[folder], f.use = f, s.byUse.PushBack(f)
 	return f, nil

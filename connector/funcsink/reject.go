@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -86,11 +87,11 @@ func (c *config) divert(ctx context.Context, counters counter, e *connector.Reco
 		return e
 	}
 	if err := jobcontext.From(ctx).BadRecords.CheckLimit(1); err != nil {
-		return fmt.Errorf("%w; the last cause: %w", err, e.Err)
+		return fmt.Errorf("%w; the last cause: %w", err, redact.AboutRecord(e.Err))
 	}
 	identity, cause := e.Identity(), e.Err
 	if err := c.deadLetter(ctx, e); err != nil {
-		return fmt.Errorf("pass %s to the dead-letter function: %w", identity, err)
+		return fmt.Errorf("pass %s to the dead-letter function: %w", identity, redact.AboutRecord(err))
 	}
 	connector.ReportSkipped(skipReporter{counters, ctx}, 1, identity, cause)
 	counters.Count(connector.DeadLetteredCounter, 1)

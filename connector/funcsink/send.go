@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/retry"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -93,7 +94,7 @@ func (c *config) retry(ctx context.Context, key batchKey, size int, write func(c
 	loop := retry.Loop{Operation: "writing a batch with the sink's function", First: c.firstPause, Limit: c.maxPause}
 	err := loop.Do(ctx, func(*connector.Retry) (bool, error) {
 		calls++
-		err := c.call(ctx, key, write)
+		err := redact.AboutRecord(c.call(ctx, key, write))
 		// The end of the attempt may be the cause of a rejection, which then says nothing about the record.
 		if err == nil || ctx.Err() != nil {
 			return false, err

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // Decoder converts a message into any number of records. It calls emit for each record, with a timestamp in
@@ -179,7 +180,7 @@ func (f *fetcher) undecodable(m Message, cause error, setAside func(connector.Ba
 		return badrecord.WithRemedy(ctx.Context(), fmt.Errorf("cannot decode record %s: %w; to skip such records, use jetstream.SkipUndecodable or jetstream.OnUndecodable", name, printable.Cause(cause)))
 	case config.onUndecodable != nil:
 		if err := config.onUndecodable(m, cause); err != nil {
-			return fmt.Errorf("jetstream: the jetstream.OnUndecodable function failed for %s: %w", name, err)
+			return fmt.Errorf("jetstream: the jetstream.OnUndecodable function failed for %s: %w", name, redact.AboutRecord(err))
 		}
 	}
 	ctx.Count("recordsUndecodable", 1)

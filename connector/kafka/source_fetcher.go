@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/decodelimit"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -312,7 +313,7 @@ func (f *fetcher) decodeRecord(rec *kgo.Record, into elementBatch) error {
 			r.detach()
 		}
 		if err := f.config.undecodable(r, err); err != nil {
-			return fmt.Errorf("kafka source: the kafka.OnUndecodable function failed for %s[%d] offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
+			return fmt.Errorf("kafka source: the kafka.OnUndecodable function failed for %s[%d] offset %d: %w", rec.Topic, rec.Partition, rec.Offset, redact.AboutRecord(err))
 		}
 	}
 	f.meter.Count("recordsUndecodable", 1)

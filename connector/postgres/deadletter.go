@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -119,7 +120,7 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 		return nil
 	}
 	if err := jobcontext.From(ctx).BadRecords.CheckLimit(d.count + 1); err != nil {
-		return fmt.Errorf("%w; the last cause: %w", err, b.cause)
+		return fmt.Errorf("%w; the last cause: %w", err, redact.AboutRecord(b.cause))
 	}
 	d.count++
 	if d.first == nil {

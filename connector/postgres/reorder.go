@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // A TableSink receives the last change of each key in no particular order, so a constraint may reject a
@@ -267,7 +268,7 @@ func (r *reordering) sendTogether(ctx context.Context, rows []*postponedRow, sen
 	r.rejections++
 	if r.rejections == manyRejections {
 		r.session.owner.Logger().Warn("the constraints reject many rows of a checkpoint, and the search for an order that they allow may take long; "+
-			"check that the job's table satisfies them", "table", r.table.Name.String(), "cause", client.WithDetail(rejection))
+			"check that the job's table satisfies them", "table", r.table.Name.String(), "cause", health.Message(ctx, client.WithDetail(rejection).Error()))
 	}
 	rows[0].rejection = rejection // It counts only if the statement had no other row.
 	return rows, nil

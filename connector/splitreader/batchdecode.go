@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // DecodeTogether decodes srcs with one call of the codec and appends the values to into.Vals. The
@@ -46,5 +47,5 @@ func (w *PanicWarning) logOnce(c, p any) {
 	}
 	w.logged = true
 	w.Log.Warn("DecodeBatch panicked; its records are decoded one by one, which is slower",
-		"codec", fmt.Sprintf("%T", c), "panic", p, "stack", string(debug.Stack()))
+		"codec", fmt.Sprintf("%T", c), "panic", redact.Values(fmt.Sprint(p)), "stack", string(debug.Stack()))
 }

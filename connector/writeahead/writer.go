@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/segmentlog"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // Writer appends the records of one subtask to the log. It implements [connector.Writer] and
@@ -79,7 +80,7 @@ func (w *Writer[T]) reject(e *connector.RecordError) error {
 		return e
 	}
 	if err := w.deadLetter(ctx.Context(), e); err != nil {
-		return fmt.Errorf("pass %s to the dead-letter function: %w", e.Identity(), err)
+		return fmt.Errorf("pass %s to the dead-letter function: %w", e.Identity(), redact.AboutRecord(err))
 	}
 	connector.ReportSkipped(ctx, 1, e.Identity(), e.Err)
 	ctx.Count(connector.DeadLetteredCounter, 1)

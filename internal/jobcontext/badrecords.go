@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // BadRecord has the fields of connector.BadRecord.
@@ -55,8 +57,10 @@ const (
 	TopicSetting = "topic=TOPIC"
 )
 
-// WithRemedy adds the key that lets the job continue to the first line of the error of a bad record.
+// WithRemedy adds the key that lets the job continue to the first line of the error of a bad record. It also
+// marks the error, so that the job hides the values in it.
 func (b *BadRecords) WithRemedy(err error, setting string) error {
+	err = redact.AboutRecord(err)
 	if b.Operator == "" {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -67,7 +66,9 @@ func (l *Late) Add(record erased.Ref, ts, closed int64) {
 		l.tally.Defer(1, nil)
 		return
 	}
-	l.tally.Add(1, func() (string, string) { return DescribeRecord(l.op.CurrentKey(), ts), l.explain(ts, closed) })
+	l.tally.Add(1, func() (string, string) {
+		return DescribeRecord(l.op.Context, l.op.CurrentKey(), ts), l.explain(ts, closed)
+	})
 }
 
 // explain returns why a record with the time ts, which has missed the time closed, is late.
@@ -102,7 +103,7 @@ func describeCause(cause inputtime.Cause, origin string) string {
 }
 
 // DescribeRecord identifies a record by its key and its event time.
-func DescribeRecord(key any, ts int64) string {
+func DescribeRecord(c *stage.Context, key any, ts int64) string {
 	at := "without event time"
 	if ts != connector.NoTimestamp {
 		at = "at " + humanize.EventTime(ts)
@@ -110,7 +111,7 @@ func DescribeRecord(key any, ts int64) string {
 	if IsNoKey(key) {
 		return "a record " + at
 	}
-	return fmt.Sprintf("key %s %s", printable.Value(key), at)
+	return fmt.Sprintf("key %s %s", c.ShowKey(key), at)
 }
 
 // IsNoKey reports whether a key is nil or the only value of its type, as stream.NoKey is.

@@ -257,7 +257,7 @@ func (k *Keyed) Keys() *erased.Type { return k.keys.Type }
 func (k *Keyed) FailKey(err error) error { return k.Fail(k.withKey(err)) }
 
 func (k *Keyed) withKey(err error) error {
-	return fmt.Errorf("key %s: %w", printable.Value(k.Key()), err)
+	return fmt.Errorf("key %s: %w", k.Context.ShowKey(k.Key()), err)
 }
 
 // Snapshot freezes the keyed state and the timers, and adds the watermark.

@@ -16,6 +16,7 @@
 //   - killmatrix: jobs that are killed and recovered.
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
+//   - leaks: logs, errors, open routes and jars, which hold no record and no secret.
 //   - load: inputs that are loaded first, the backlog of a start, and scheduled runs.
 //   - nolsm: the refusals of a build with the tag weir_nolsm, which these tests need.
 //   - operators: each family of operators against a model and through a crash, on both backends.

@@ -139,7 +139,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	j.restarter = coord.NewRestarter(o.Restart, random.Float64)
 	j.starts = jobcontext.NewResolvedStarts()
 	j.m = newMetrics(j)
-	j.health = health.NewMonitor(j.log)
+	j.health = health.NewJobMonitor(j.log, g.LogsContent())
 	j.partners = observe.NewPartnerWatch(j.log)
 	j.recorder = observe.NewRecorder(time.Now)
 	return j, nil

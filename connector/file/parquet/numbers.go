@@ -111,7 +111,7 @@ func integerOf(n *node, tag tag) (getter[integer], error) {
 func wholeFloat(v []byte) (integer, error) {
 	f := float(v)
 	if f != math.Trunc(f) || math.Abs(f) >= 1<<64 {
-		return integer{}, fmt.Errorf("%v is not an integer of 64 bits; make the field a float64", f)
+		return integer{}, fmt.Errorf("%s is not an integer of 64 bits; make the field a float64", printable.Quoted(f))
 	}
 	return integer{uint64(math.Abs(f)), f < 0}, nil
 }
@@ -171,7 +171,7 @@ func toFloat(n *node, t reflect.Type) converter {
 	}
 	return via(floatOf(n), func(dst reflect.Value, f float64) error {
 		if dst.OverflowFloat(f) {
-			return fmt.Errorf("%v is out of the range of %s; make the field a float64", f, t)
+			return fmt.Errorf("%s is out of the range of %s; make the field a float64", printable.Quoted(f), t)
 		}
 		dst.SetFloat(f)
 		return nil

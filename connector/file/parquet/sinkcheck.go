@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/connector/internal/unixtime"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // valueCheck returns an error for a value that the library would write wrongly. It is nil for types
@@ -301,7 +302,7 @@ func (w writtenField) decimalCheck(t reflect.Type) (valueCheck, error) {
 	limit := int64(math.Pow10(precision))
 	return func(v reflect.Value) error {
 		if n := v.Int(); n <= -limit || n >= limit {
-			return fmt.Errorf("the unscaled decimal %d has more than %d digits; raise the precision in the tag option decimal(scale:precision)", n, precision)
+			return fmt.Errorf("the unscaled decimal %s has more than %d digits; raise the precision in the tag option decimal(scale:precision)", printable.Quoted(n), precision)
 		}
 		return nil
 	}, nil

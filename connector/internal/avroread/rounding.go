@@ -304,7 +304,7 @@ type warner struct {
 func (w *warner) warn(ctx context.Context, value any) {
 	if !w.warned.Swap(true) {
 		health.Logger(ctx).Warn("the Avro schema is less precise than the values that are written, so they are rounded; "+w.remedy,
-			"column", w.column, "type", w.kind, "first", printable.Value(value))
+			"column", w.column, "type", w.kind, "first", health.Value(ctx, printable.Value(value)))
 	}
 }
 
@@ -334,7 +334,7 @@ func numberCheck(n *node, t reflect.Type, column string) roundingCheck {
 		}
 		if overflows {
 			return fmt.Errorf("column %s: %s is out of the range of the Avro type %s and would become infinite; use a wider type in the schema",
-				printable.Excerpt(column), printable.Value(v), n.kind)
+				printable.Excerpt(column), printable.Quoted(v), n.kind)
 		}
 		if rounded && !w.warned.Load() {
 			w.warn(ctx, v)

@@ -148,13 +148,13 @@ func (u unit) toTime(n int64, t reflect.Type) (any, error) {
 	case u.step != day && n <= math.MaxInt64/int64(u.step) && n >= math.MinInt64/int64(u.step):
 		return time.Duration(n) * u.step, nil
 	}
-	return nil, fmt.Errorf("%d times %v overflows %s", n, u.step, t)
+	return nil, fmt.Errorf("%s times %v overflows %s", printable.Quoted(n), u.step, t)
 }
 
 func fractionalMicros(raw any) (any, error) {
 	nanos := math.Round(raw.(float64) * float64(time.Microsecond))
 	if math.IsNaN(nanos) || math.Abs(nanos) >= math.MaxInt64 {
-		return nil, fmt.Errorf("%v microseconds overflow time.Duration", raw)
+		return nil, fmt.Errorf("%s microseconds overflow time.Duration", printable.Quoted(raw))
 	}
 	return time.Duration(nanos), nil
 }

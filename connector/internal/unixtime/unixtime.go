@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Unit returns the unit in which t counts, or 0 if t is none of the three types.
@@ -48,7 +49,7 @@ func Count(t time.Time, unit time.Duration) (int64, error) {
 // microsecond. A remainder, an overflow and a time outside the years 0 to 9999 are errors.
 func Convert(epoch any, unit time.Duration) (int64, error) {
 	if s, ok := epoch.(codec.UnixSeconds); ok && !(firstSecond <= s && s < endSecond) {
-		return 0, fmt.Errorf("the time, %v seconds from 1970, is outside the years 0 to 9999", s)
+		return 0, fmt.Errorf("the time, %s seconds from 1970, is outside the years 0 to 9999", printable.Quoted(s))
 	}
 	t := instant(epoch)
 	if err := checkRange(t); err != nil {
@@ -57,7 +58,7 @@ func Convert(epoch any, unit time.Duration) (int64, error) {
 	micros := t.UnixMicro()
 	if unit < time.Microsecond {
 		if t.After(time.Unix(0, math.MaxInt64)) || t.Before(time.Unix(0, math.MinInt64)) {
-			return 0, fmt.Errorf("%s overflows 64 bits in units of %v; use a larger unit in the schema", t.Format(time.RFC3339Nano), unit)
+			return 0, fmt.Errorf("%q overflows 64 bits in units of %v; use a larger unit in the schema", t.Format(time.RFC3339Nano), unit)
 		}
 		return t.UnixNano(), nil
 	}
@@ -86,7 +87,7 @@ const (
 
 func checkRange(t time.Time) error {
 	if s := t.Unix(); s < firstSecond || s >= endSecond {
-		return fmt.Errorf("the time, %d seconds from 1970, is outside the years 0 to 9999; use a type with the unit of the column, or int64", s)
+		return fmt.Errorf("the time, %s seconds from 1970, is outside the years 0 to 9999; use a type with the unit of the column, or int64", printable.Quoted(s))
 	}
 	return nil
 }

@@ -11,6 +11,8 @@ import (
 // attempts.
 type Monitor struct {
 	log *slog.Logger
+	// hidesContent is true if messages must not show keys and other values from records.
+	hidesContent bool
 
 	mu      sync.Mutex
 	failing map[*Retry]failure

@@ -46,14 +46,14 @@ func NewRetry(ctx context.Context, operation string) *Retry {
 }
 
 // Failed records a failed try. The address names the server and may be empty.
-// Secrets in URLs are removed from the address and the cause.
+// Secrets in URLs are removed from the address and the cause, and so is the content of records.
 func (r *Retry) Failed(address string, cause error) {
 	m := r.scope.monitor
 	if m == nil || r.ctx.Err() != nil {
 		return
 	}
 	address = redact.URL(address)
-	text := redact.Message(fmt.Sprint(cause))
+	text := redact.Message(fmt.Sprint(Error(r.ctx, cause)))
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()

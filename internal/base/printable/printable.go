@@ -36,7 +36,11 @@ func excerpt(start string, length int) string {
 	return fmt.Sprintf("%q… (%d bytes)", redact.Prefix(start, excerptBytes), length)
 }
 
-// Value is like Excerpt for a key or another value that a message shows without quotes, as fmt.Sprint does.
+// Quoted is Excerpt for a value of any type, as fmt.Sprint formats it. A message needs the quotes around a value from a
+// record, because the job hides only quoted values; see redact.Values.
+func Quoted(v any) string { return Excerpt(fmt.Sprint(v)) }
+
+// Value is like Quoted, but adds no quotes.
 func Value(v any) string { return Line(Head(fmt.Sprint(v), excerptBytes)) }
 
 // Head returns s, or its first n bytes and an ellipsis. It is for text other than a value, such as a

@@ -8,6 +8,8 @@
 //
 // Message, Error and Logger also bound the length of a message. They are for messages and
 // configuration only: users' data, such as records and state, is never changed.
+//
+// Values and Content remove the content of records from a message.
 package redact
 
 import (

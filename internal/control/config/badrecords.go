@@ -24,7 +24,7 @@ var badRecordOptions = []*Option{
 	{Key: BadRecordsTopic, Kind: text(), DefaultText: "none",
 		Help: "Dead-letter topic of the Kafka sink ID, also for the records of a completed checkpoint. It overrides kafka.DeadLetterTopic."},
 	{Key: BadRecordsLogContent, Kind: boolean(), Default: "false",
-		Help: "Include the beginning of a bad record in errors and warnings, and so in the log."},
+		Help: "Show keys, quoted values and the beginning of a bad record in errors and warnings, and so in the log."},
 }
 
 // limit is the kind of a positive count. "infinite" and -1 mean no limit.

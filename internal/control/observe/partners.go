@@ -65,10 +65,12 @@ func (w *PartnerWatch) Check(nodes []*graph.Node, metrics map[string][]*stage.Me
 		}
 		if s.Ended || now.Sub(j.due) >= s.Wait+partnerGrace {
 			j.warned = true
+			firstKey, secondKey := redact.Hidden, redact.Hidden
+			if n.Failures.LogContent {
+				firstKey, secondKey = redact.Message(s.First[0].Key.String()), redact.Message(s.First[1].Key.String())
+			}
 			w.log.Warn("a join has found no partner for any record since this process began", "operator", n.ID,
-				"first_key", redact.Message(s.First[0].Key.String()),
-				"second_key", redact.Message(s.First[1].Key.String()),
-				"advice", noPartnerAdvice)
+				"first_key", firstKey, "second_key", secondKey, "advice", noPartnerAdvice)
 		}
 	}
 }

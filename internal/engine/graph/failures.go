@@ -2,9 +2,16 @@ package graph
 
 import (
 	"reflect"
+	"slices"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
+
+// LogsContent reports whether errors and warnings may show the content of records. All nodes that the job has built
+// have the same setting.
+func (g *Graph) LogsContent() bool {
+	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Failures.LogContent })
+}
 
 // Failures describes what a node does with the records on which it fails. With the zero value, such
 // a record fails the attempt.

@@ -163,7 +163,8 @@ func (g guardedCommitter) CommittableFormat() codec.Format { return g.format }
 // Commit implements stage.Committer.
 func (g guardedCommitter) Commit(ctx context.Context, committables [][]byte) error {
 	g.bad.Begin()
-	return g.bad.End(worker.Guard(func() error { return g.inner.Commit(g.bind(ctx), committables) }))
+	err := worker.Guard(func() error { return g.inner.Commit(g.bind(ctx), committables) })
+	return stage.WithoutContent(ctx, g.bad.End(err))
 }
 
 // Inspect implements stage.Inspector.
@@ -172,7 +173,7 @@ func (g guardedCommitter) Inspect(ctx context.Context, committables [][]byte) er
 	if !ok {
 		return nil
 	}
-	return worker.Guard(func() error { return inspector.Inspect(g.bind(ctx), committables) })
+	return stage.WithoutContent(ctx, worker.Guard(func() error { return inspector.Inspect(g.bind(ctx), committables) }))
 }
 
 // FindOutput implements prior.Finder.

@@ -60,7 +60,8 @@
 //   - load: the ends of the initial load and of the backlog. load_tracker.go has the rules, and the others apply them.
 //     load_timers.go holds processing-time timers during a load, and load_unpause.go the timeouts of an assigner.
 //   - edge: the writers between stages. edge_preaggregate.go aggregates records before the shuffle.
-//   - failure: errors and panics. failure_badrecord.go names the record on which an operator fails, and
+//   - failure: errors and panics. failure_content.go keeps the content of records out of them.
+//     failure_badrecord.go names the record on which an operator fails, and
 //     failure_divert.go sends it to an output.
 //   - operator, connector: what operators and connectors implement, and what they receive from a host.
 //   - rows: batches and their reuse.

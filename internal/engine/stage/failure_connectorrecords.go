@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
@@ -51,13 +52,13 @@ func NewCommitterRecords(n *graph.Node, committer connector.CommitterContext, no
 	c := NewConnectorRecords(n.ID, &n.Failures, limit, func(ctx context.Context, r BadRecord) error {
 		// The record is published at once, so the limit must refuse it beforehand.
 		if err := limit.Check(1); err != nil {
-			return fmt.Errorf("%w; the last cause: %w", err, r.Err)
+			return fmt.Errorf("%w; the last cause: %w", err, redact.AboutRecord(r.Err))
 		}
 		if err := n.Failures.SetAsideNow.(SetAsideNow)(ctx, committer, r); err != nil {
 			return fmt.Errorf("set a record aside in bad-records.%s.dir: %w", n.ID, err)
 		}
 		if drops := health.DropsOf(ctx, health.Skipped); drops.NeedsExample() {
-			drops.SetExample(describeSetAside(r, &n.Failures))
+			drops.SetExample(describeSetAside(ctx, r, &n.Failures))
 		}
 		committer.Count(connector.SkippedCounter, 1)
 		committer.Count(connector.DeadLetteredCounter, 1)
@@ -106,7 +107,7 @@ func (c *ConnectorRecords) CheckKeys() error {
 
 func (c *ConnectorRecords) setAside(ctx context.Context, b jobcontext.BadRecord) error {
 	if !c.allowed {
-		return connector.Fatal(fmt.Errorf("connector.SetAside may be called only in Poll, Write, Flush, Finish and Commit; the record's error: %w", b.Err))
+		return connector.Fatal(fmt.Errorf("connector.SetAside may be called only in Poll, Write, Flush, Finish and Commit; the record's error: %w", redact.AboutRecord(b.Err)))
 	}
 	r := BadRecord{Operator: c.Operator, Data: b.Data, Key: b.Key, Split: b.Split, Position: b.Position, EventTime: b.EventTime, Err: b.Err}
 	if b.Record != nil {

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -149,7 +151,7 @@ func (c *Context) divertTo(tag string, r BadRecord) error {
 		return r.Err
 	}
 	if err := c.countBadRecord(); err != nil {
-		return fmt.Errorf("%w; the last cause: %w", err, r.Err)
+		return fmt.Errorf("%w; the last cause: %w", err, redact.AboutRecord(r.Err))
 	}
 	r.Operator = c.Operator
 	if tag == SetAsideTag {
@@ -163,12 +165,12 @@ func (c *Context) divertTo(tag string, r BadRecord) error {
 
 // reportSetAside counts and logs a record as a sink does for a dead letter.
 func (c *Context) reportSetAside(r BadRecord) {
-	c.Tally(health.SetAside).Add(1, func() (string, string) { return describeSetAside(r, &c.Failures) })
+	c.Tally(health.SetAside).Add(1, func() (string, string) { return describeSetAside(c.Context, r, &c.Failures) })
 	c.Metrics.Counter(connector.SkippedCounter).Add(1)
 }
 
 // describeSetAside is the Example for a record that is set aside.
-func describeSetAside(r BadRecord, f *graph.Failures) (record, cause string) {
+func describeSetAside(ctx context.Context, r BadRecord, f *graph.Failures) (record, cause string) {
 	record = r.identity()
 	if r.Key != "" {
 		record += " and key " + printable.Excerpt(r.Key)
@@ -177,5 +179,5 @@ func describeSetAside(r BadRecord, f *graph.Failures) (record, cause string) {
 		record += ": " + r.content()
 	}
 	cause, _, _ = strings.Cut(r.Err.Error(), "\n")
-	return record, fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", cause, r.Operator)
+	return health.Message(ctx, record), fmt.Sprintf("%s; the record is set aside in bad-records.%s.dir", health.Message(ctx, cause), r.Operator)
 }

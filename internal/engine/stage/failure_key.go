@@ -21,11 +21,14 @@ type consumer struct {
 	// node is nil if the writer is used without a Connection.
 	node *graph.Node
 	port int
+	// producer is the operator at the start of the edge.
+	producer *Context
 }
 
 func (c *consumer) setConnection(edge Connection) {
 	c.node = edge.Consumer
 	c.port = edge.Port
+	c.producer = edge.From
 }
 
 func (c *consumer) diverts() bool { return c.node != nil && c.node.Failures.Diverts() }
@@ -89,7 +92,7 @@ func (w *hashWriter) computeKeys(b *Rows) error {
 // withKey adds the key of the record i of the current batch to an error.
 func (w *hashWriter) withKey(i int, err error) error {
 	keys := w.edge.layout.Keys
-	return fmt.Errorf("key %s: %w", printable.Value(keys.Value(keys.At(w.keys, i))), err)
+	return fmt.Errorf("key %s: %w", w.producer.ShowKey(keys.Value(keys.At(w.keys, i))), err)
 }
 
 // screenedEdge is an EdgeFactory whose consumer needs a screen in front of its receiver if it diverts.
@@ -99,7 +102,7 @@ type screenedEdge interface {
 }
 
 func (e *HashEdge) screen(c *Context, n *graph.Node, port int, r *Receiver) *Receiver {
-	s := &screen{consumer: consumer{n, port}, context: c, edge: e, to: r}
+	s := &screen{consumer: consumer{node: n, port: port}, context: c, edge: e, to: r}
 	// The producer has checked the records of a partial aggregate.
 	return &Receiver{Receive: s.receive, Partials: func(b *Rows) error { return r.Partials(b) }}
 }

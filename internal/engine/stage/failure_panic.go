@@ -7,7 +7,6 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -64,16 +63,16 @@ func (t *Task) panicked(p any, inEngine bool) error {
 			continue
 		}
 		if running, forKey := c.running.Running(); running {
-			return fmt.Errorf("%s, %s: %w", where, describe(c.Operator, c.running, forKey), c.withRecord(err, !inEngine && causedByRecord(cause)))
+			return fmt.Errorf("%s, %s: %w", where, c.describeRunning(c.running, forKey), c.withRecord(err, !inEngine && causedByRecord(cause)))
 		}
 	}
 	return fmt.Errorf("%s: %w", where, err)
 }
 
-func describe(operator string, w PanicContext, forKey bool) string {
-	text := fmt.Sprintf("operator %q", operator)
+func (c *Context) describeRunning(w PanicContext, forKey bool) string {
+	text := fmt.Sprintf("operator %q", c.Operator)
 	if key := w.Key(); forKey && key != "" {
-		text += ", key " + printable.Value(key)
+		text += ", key " + c.ShowKey(key)
 	}
 	return text
 }

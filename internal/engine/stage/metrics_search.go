@@ -35,8 +35,9 @@ type FirstRecord struct {
 	Position int64
 }
 
-// KeyText is a key for a warning. It is data of the user, so it may appear in the log, but not in the status or in a
-// metric. It is formatted only on demand, so that a join with pairs does not call the key's method String.
+// KeyText is a key for a warning. It is data of the user, so it may appear in the log with graph.Failures.LogContent,
+// but never in the status or in a metric.
+// It is formatted only on demand, so that a join with pairs does not call the key's method String.
 type KeyText struct {
 	// key is nil if the text has come from another process.
 	key  any

@@ -10,7 +10,7 @@ import (
 // Run opens the operators, works until ctx ends or something fails, and
 // closes them. It returns the first error, or the cause of ctx's end.
 func (t *Task) Run(ctx context.Context) (err error) {
-	defer t.close(func(c *Context, err error) { c.Logger.Warn("closing an operator", "error", err) })
+	defer t.close(func(c *Context, err error) { c.Logger.Warn("closing an operator", "error", WithoutContent(ctx, err)) })
 	defer t.recovered(&err)
 	t.trackActivity()
 	if err := t.open(); err != nil {

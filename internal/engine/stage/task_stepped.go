@@ -62,7 +62,7 @@ func (t *Task) Firing() string {
 			continue
 		}
 		if w, ok := op.(PanicContext); ok {
-			return describe(t.Contexts[i].Operator, w, true)
+			return t.Contexts[i].describeRunning(w, true)
 		}
 	}
 	return ""

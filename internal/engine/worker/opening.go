@@ -125,7 +125,7 @@ func (s *Subtask) Run(ctx context.Context) error {
 	}
 	defer s.opening.stopReports()
 	running.Go(func() { s.reportOpening(reporting) })
-	return s.Task.Run(ctx)
+	return stage.WithoutContent(s.ctx, s.Task.Run(ctx))
 }
 
 func (s *Subtask) reportOpening(ctx context.Context) {

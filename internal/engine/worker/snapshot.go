@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/localcopy"
@@ -52,6 +53,9 @@ func (s *Subtask) writeAndReport(b *stage.Barrier, parts []stage.Part, took time
 	killpoint.Reach("snapshot.written")
 	if err != nil {
 		var codec encodeError
+		if errors.As(err, &codec) {
+			err = stage.WithoutContent(s.ctx, redact.AboutRecord(err))
+		}
 		// After a failure of the local disk, entries that were being flushed may be lost.
 		if errors.As(err, &codec) || errors.Is(err, heap.ErrTier) {
 			s.reporter.Fail(attemptError{fmt.Errorf("snapshot %d: %w", b.ID, err)})

@@ -42,7 +42,7 @@ func (c *Checker) keeps(t reflect.Type, stored any) error {
 		}
 	case json.Number:
 		if (kind == reflect.Float32 || kind == reflect.Float64) && rounds(string(v), t.Bits()) {
-			return changedError(t, "number "+printable.Value(v))
+			return changedError(t, "number "+printable.Quoted(v))
 		}
 	case []any:
 		if kind == reflect.Array && t.Len() != len(v) {

@@ -116,7 +116,7 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 		return nil, err
 	}
 	m.job, m.log = job, job.Logger.With("job", job.Graph.Job)
-	m.health = health.NewMonitor(m.log)
+	m.health = health.NewJobMonitor(m.log, job.Graph.LogsContent())
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
 	tasks := len(slices.Concat(m.tasks...))
 	m.ready, m.closed = make(chan struct{}, tasks), make(chan struct{}, tasks)

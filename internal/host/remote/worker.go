@@ -37,7 +37,7 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 	defer func() { w.localCopy.Close(false) }()
 	var running sync.WaitGroup
 	defer running.Wait()
-	w.health = health.NewMonitor(w.log)
+	w.health = health.NewJobMonitor(w.log, job.Graph.LogsContent())
 	serving, cancel := context.WithCancel(health.NewContext(jobcontext.With(ctx, func(v *jobcontext.Values) { v.SeparateProcesses = true }), w.health))
 	defer cancel()
 	running.Go(func() { watchHealth(serving, w.health) })

@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // ErrTimeout is wrapped by the error of a record whose attempts have exceeded Config.Timeout.
@@ -140,7 +142,7 @@ func (q *Queue) attempts(ctx context.Context, c *call) error {
 			return err
 		}
 		last = err
-		q.monitor.retry.Failed("", err)
+		q.monitor.retry.Failed("", redact.AboutRecord(err))
 		if Sleep(ctx, delay) != nil {
 			break
 		}

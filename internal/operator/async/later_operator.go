@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -222,6 +223,7 @@ func (o *laterOp) publish() (err error) {
 		if w.Since, key, w.Cause, err = b.oldestFailure(); err != nil {
 			return o.Fail(err)
 		}
+		w.Cause = health.Message(o.Context.Context, w.Cause)
 		now := o.later.now()
 		o.nextPublish = now + publishMillis
 		o.monitor.waiting(w, key, time.Duration(now-w.Since)*time.Millisecond, o.later.options.failExpired)

@@ -22,6 +22,7 @@ const ignoredContext = "the function must return when its context ends"
 
 // monitor counts and logs the retries, failures and abandoned calls of a subtask.
 type monitor struct {
+	ctx context.Context
 	log *slog.Logger
 	now func() time.Duration
 	// retry is failing while no call succeeds, and stuck while an abandoned call has not returned.
@@ -43,7 +44,7 @@ type monitor struct {
 
 func newMonitor(ctx context.Context, c *stage.Context, now func() time.Duration) *monitor {
 	return &monitor{
-		log: c.Logger, now: now, oldestCall: &c.Metrics.OldestCall,
+		ctx: ctx, log: c.Logger, now: now, oldestCall: &c.Metrics.OldestCall,
 		retry: health.NewRetry(ctx, "calling the asynchronous function"), stuck: health.NewRetry(ctx, "ending calls that have timed out"),
 		retries: c.Metrics.Counter("asyncRetries"), timeouts: c.Metrics.Counter("asyncTimeouts"), failures: c.Metrics.Counter("asyncFailures"),
 	}
@@ -73,7 +74,7 @@ func (m *monitor) flush() {
 	m.unlogged = 0
 	m.mu.Unlock()
 	if n > 0 {
-		m.log.Warn("asynchronous calls failed and were retried", "retries", n, "cause", redact.Message(fmt.Sprint(cause)))
+		m.log.Warn("asynchronous calls failed and were retried", "retries", n, "cause", redact.Message(health.Message(m.ctx, fmt.Sprint(cause))))
 	}
 }
 
@@ -132,7 +133,7 @@ func (m *monitor) waiting(w stage.WaitingRecords, key *string, age time.Duration
 	args := []any{"records", w.Records, "keys", w.Keys}
 	if key != nil {
 		m.nextWaitingWarning = m.now() + warnInterval
-		args = append(args, "oldestKey", *key)
+		args = append(args, "oldestKey", health.Value(m.ctx, *key))
 	}
 	m.log.Warn(message, append(args, "waited", age, "cause", w.Cause)...)
 }

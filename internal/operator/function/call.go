@@ -86,7 +86,7 @@ func (c *Call) skip(tag string) {
 		if c.keyed != nil {
 			key = c.keyed.Keys().Value(c.key)
 		}
-		return operator.DescribeRecord(key, c.Time),
+		return operator.DescribeRecord(c.Op.Context, key, c.Time),
 			fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", tag)
 	})
 }

@@ -209,7 +209,7 @@ func (o *latestOp) emit(a, b erased.Ref, ts int64, overtaken bool) error {
 		o.pairs.Alone++
 	default:
 		o.unmatched.Defer(1, func() (string, string) {
-			return operator.DescribeRecord(o.CurrentKey(), ts), fmt.Sprintf("the second stream had no value for its key "+
+			return operator.DescribeRecord(o.Context, o.CurrentKey(), ts), fmt.Sprintf("the second stream had no value for its key "+
 				"(wait: %v); wait longer with stream.WaitForValue, or keep such records with stream.LeftLatestJoin",
 				o.spec.wait)
 		})

@@ -202,7 +202,7 @@ func (o *temporalOp) emitUnmatched(a erased.Ref, ts int64) error {
 		return o.emitPair(a, erased.Ref{}, 0, ts, ts)
 	}
 	o.unmatched.Defer(1, func() (string, string) {
-		return operator.DescribeRecord(o.CurrentKey(), ts), fmt.Sprintf("the second stream had no version for its key "+
+		return operator.DescribeRecord(o.Context, o.CurrentKey(), ts), fmt.Sprintf("the second stream had no version for its key "+
 			"at that time (retention: %v); check that both streams use the same key, raise the retention if versions "+
 			"are rarer than that, or keep such records with stream.LeftTemporalJoin", o.spec.retention)
 	})

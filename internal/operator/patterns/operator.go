@@ -246,7 +246,7 @@ func (s *spec) overLimit(c *stage.Context, m *matcher.Matcher, key any, at int64
 	}
 	c.Metrics.Counter("matchesShed").Add(int64(partial + held))
 	c.Tally(health.Shed).Add(int64(m.Shed(emit)), func() (string, string) {
-		return operator.DescribeRecord(key, at),
+		return operator.DescribeRecord(c, key, at),
 			fmt.Sprintf("%s; they were shed to the tag %q: %s", cause, s.shedTag, remedy)
 	})
 	return nil

@@ -189,7 +189,7 @@ func (o *runningOp) reportSkipped(ts int64) {
 		o.notNumbers = o.Context.Tally(health.NotANumber)
 	}
 	o.notNumbers.Add(o.env.skipped, func() (string, string) {
-		return operator.DescribeRecord(o.CurrentKey(), ts), "the operator leaves out values that are not numbers"
+		return operator.DescribeRecord(o.Context, o.CurrentKey(), ts), "the operator leaves out values that are not numbers"
 	})
 	o.env.skipped = 0
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -35,7 +34,7 @@ func (s *spec) newDrops(op *operator.Keyed, input int) drops {
 // inNoWindow reports a record in the gap between two windows.
 func (d *drops) inNoWindow(ts int64) {
 	d.gaps.Add(1, func() (string, string) {
-		return operator.DescribeRecord(d.op.CurrentKey(), ts),
+		return operator.DescribeRecord(d.op.Context, d.op.CurrentKey(), ts),
 			"it is in no window, because the slide is larger than the window size"
 	})
 }
@@ -43,7 +42,7 @@ func (d *drops) inNoWindow(ts int64) {
 // leftOut reports the values that the accumulator of a window has ignored.
 func (d *drops) leftOut(w window.Span, n int64) {
 	d.notNumbers.Add(n, func() (string, string) {
-		return fmt.Sprintf("key %s in window %v", printable.Value(d.op.CurrentKey()), w),
+		return fmt.Sprintf("key %s in window %v", d.op.Context.ShowKey(d.op.CurrentKey()), w),
 			"the aggregate leaves out values that are not numbers"
 	})
 }
@@ -55,7 +54,7 @@ func reportReopening(o *operator.Keyed, x *general.Expiry, rows *stage.Rows) {
 		return
 	}
 	o.Context.Tally(health.Reopening).Add(int64(n), func() (string, string) {
-		return operator.DescribeRecord(o.Keys().Value(rows.Key(first)), rows.Times[first]),
+		return operator.DescribeRecord(o.Context, o.Keys().Value(rows.Key(first)), rows.Times[first]),
 			"the windows up to " + humanize.EventTime(x.Removed) + " had closed before a restore, and " +
 				"a restart after a drain opens them again; pass stream.KeepWindowsClosed to make such records late"
 	})

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -145,7 +144,7 @@ const otherTriggerNote = ", such as window.EarlyProcessingTime, and start with -
 func (o *generalOp) describeUnfired(w window.Span) (records, cause string) {
 	records, cause = "records", "the window was removed before its trigger fired for them; use a trigger that also fires at the end of the window"+otherTriggerNote
 	if !operator.IsNoKey(o.CurrentKey()) {
-		records = "key " + printable.Value(o.CurrentKey())
+		records = "key " + o.Context.ShowKey(o.CurrentKey())
 	}
 	switch {
 	case w != window.Forever():

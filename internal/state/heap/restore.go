@@ -119,7 +119,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 		return nil, err
 	}
 	if g := keygroup.Group(hash, c.max); g != group {
-		return nil, fmt.Errorf("key %v belongs to group %d", printable.Value(c.decoder.decodedKey()), g)
+		return nil, fmt.Errorf("key %v belongs to group %d", printable.Quoted(c.decoder.decodedKey()), g)
 	}
 	c.decoder.bindDecodedKey()
 	p := c.find(c.table(hash), hash, 0)
@@ -129,13 +129,13 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 		c.preserveEntry(p)
 	}
 	if f.Has(p) {
-		return nil, fmt.Errorf("key %v occurs twice", printable.Value(c.decoder.decodedKey()))
+		return nil, fmt.Errorf("key %v occurs twice", printable.Quoted(c.decoder.decodedKey()))
 	}
 	if value, err = conv.value(value); err == nil {
 		err = f.Load(value, conv.of.TTL, p, c.arena, c.cur.Now)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("key %v: %w", printable.Value(c.decoder.decodedKey()), err)
+		return nil, fmt.Errorf("key %v: %w", printable.Quoted(c.decoder.decodedKey()), err)
 	}
 	// Timers are found through the wheel of their domain, which a snapshot does not store.
 	if d, ok := domainOf(f.Kind); ok && f.Has(p) {

@@ -109,7 +109,7 @@ func (c *core) restoreValue(f *entry.Field, conv *converter, key, value []byte) 
 	}
 	isNextPiece := f == l.last && f.Collection != nil
 	if !isNextPiece && l.loaded&f.Bit != 0 {
-		return fmt.Errorf("key %v occurs twice", printable.Value(c.decoder.decodedKey()))
+		return fmt.Errorf("key %v occurs twice", printable.Quoted(c.decoder.decodedKey()))
 	}
 	l.loaded |= f.Bit
 	l.last = f
@@ -122,7 +122,7 @@ func (c *core) restoreValue(f *entry.Field, conv *converter, key, value []byte) 
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("key %v: %w", printable.Value(c.decoder.decodedKey()), err)
+		return fmt.Errorf("key %v: %w", printable.Quoted(c.decoder.decodedKey()), err)
 	case f.Spilled(l.p) > 0: // Otherwise the pieces of a spilled collection would accumulate in memory.
 		f.Spill.Flush(l.p)
 	default: // The collection may spill before its next piece arrives.
@@ -139,11 +139,11 @@ func (c *core) beginKey(key []byte) error {
 		return err
 	}
 	if g := keygroup.Group(hash, c.max); g != l.group {
-		return fmt.Errorf("key %v belongs to group %d", printable.Value(c.decoder.decodedKey()), g)
+		return fmt.Errorf("key %v belongs to group %d", printable.Quoted(c.decoder.decodedKey()), g)
 	}
 	// Ascending keys are distinct, so the table needs no search. A bulk load requires that order too.
 	if l.p != nil && hash <= *entry.Hash(l.p) && (Key{Hash: hash, Encoded: key}).Compare(l.currentKey()) < 0 {
-		return fmt.Errorf("key %v occurs twice or is out of order", printable.Value(c.decoder.decodedKey()))
+		return fmt.Errorf("key %v occurs twice or is out of order", printable.Quoted(c.decoder.decodedKey()))
 	}
 	if err := c.endKey(); err != nil {
 		return err

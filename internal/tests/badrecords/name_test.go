@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -63,7 +64,7 @@ func withoutTime(c check) watermark.Strategy[int64] {
 func TestMissingTimeNamesItsRecord(t *testing.T) {
 	err := run(t, func(j *stream.Job) {
 		discard(stream.Aggregate(keyed(stream.FromSlice(j, "in", upTo(5000), withoutTime(rejectPoison))), "op", second, agg.Sum(same), result))
-	})
+	}, runner.WithOption("bad-records.log-content", "true"))
 	requireHeadline(t, err, `operator "op"`, "key 3217", "in split", "bad-records.op.dir")
 	if !errors.Is(err, window.ErrNoTimestamp) {
 		t.Errorf("got %v, want ErrNoTimestamp", err)
@@ -75,5 +76,5 @@ func TestResultFunctionNamesItsTimer(t *testing.T) {
 		discard(stream.Aggregate(keyed(read(j, 5000)), "op", second, agg.Sum(same),
 			func(_ int64, _ window.Span, n int64) int64 { return check(rejectPoison).must(n) }))
 	})
-	requireHeadline(t, err, `operator "op", key 3217`, "the timer for", poisonTime)
+	requireHeadline(t, err, `operator "op", key [hidden]`, "the timer for", poisonTime)
 }

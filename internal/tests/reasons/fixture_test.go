@@ -105,7 +105,14 @@ func build(t *testing.T, define func(*stream.Job)) *graph.Graph {
 	define(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
+	logContent(g, true) // The tests check the keys in warnings.
 	return g
+}
+
+func logContent(g *graph.Graph, enabled bool) {
+	for _, n := range g.Nodes {
+		n.Failures.LogContent = enabled
+	}
 }
 
 // job is a running job on either host, with its warnings.

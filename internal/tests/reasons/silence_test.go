@@ -117,6 +117,22 @@ func TestJoinIsNotReportedBeforeItHasHadTheTime(t *testing.T) {
 	})
 }
 
+func TestWarningsHideKeysOnBothHosts(t *testing.T) {
+	t.Parallel()
+	for _, start := range []func(*testing.T, *graph.Graph) *job{startEmbedded, startOnCluster} {
+		g := joinOf(t, func(in stream.Connected[keyed, keyed], _, _ events) events {
+			return stream.TemporalJoin(in, "paid", stream.KeepForever, firstOf)
+		}, 10, false)
+		logContent(g, false)
+		j := start(t, g)
+		j.finish()
+		j.wantWarnings(1, noPartnerWarning, "first_key=[hidden]", "second_key=[hidden]")
+		if len(j.warnings("had no version", "key [hidden]")) == 0 || len(j.warnings("had no version", "key A-")) > 0 {
+			t.Errorf("the warnings do not hide the key: %q", j.warnings("had no version"))
+		}
+	}
+}
+
 func TestShortJobReportsAJoinWithoutPairsOnBothHosts(t *testing.T) {
 	t.Parallel()
 	for _, start := range []func(*testing.T, *graph.Graph) *job{startEmbedded, startOnCluster} {

@@ -60,6 +60,7 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 		t.Fatal(err)
 	}
 	for _, n := range g.Nodes {
+		n.Failures.LogContent = true // Tests check the keys in messages. internal/tests/leaks checks the default.
 		if n.Role == graph.Source && strings.HasPrefix(n.ID, backfillPrefix) {
 			g.DiscardLabel = n.ID
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
 // The SQLSTATE codes that the connectors handle individually.
@@ -78,12 +79,13 @@ func Fatalf(format string, args ...any) error { return connector.Fatal(fmt.Error
 // MaxDetail limits the bytes of a server's explanation, which may list a whole row.
 const MaxDetail = 500
 
-// WithDetail adds the server's detail, such as the conflicting key, to its message.
+// WithDetail adds the server's detail, such as the conflicting key, to its message. The detail is in quotes and the
+// error is marked, so that the job hides the values of the row in any language of the server.
 func WithDetail(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Detail != "" {
-		return fmt.Errorf("%w: %s", printable.Cause(err), printable.Head(strings.TrimSuffix(e.Detail, "."), MaxDetail))
+		return redact.AboutRecord(fmt.Errorf("%w: %q", printable.Cause(err), printable.Head(strings.TrimSuffix(e.Detail, "."), MaxDetail)))
 	}
-	return printable.Cause(err)
+	return redact.AboutRecord(printable.Cause(err))
 }
 
 // SequenceRemedy is the advice for a sequence that has reached its limit.

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -92,7 +93,7 @@ func (k integerKind) toInteger(w WireType) ValueEncoder {
 	return ValueEncoder{w, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		n, huge := k.read(p)
 		if huge || n<<unused>>unused != n {
-			return dst, false, fmt.Errorf("%s is out of the column's range", appendInteger(nil, n, huge))
+			return dst, false, fmt.Errorf("%q is out of the column's range", appendInteger(nil, n, huge))
 		}
 		return binary.BigEndian.AppendUint64(dst, uint64(n)<<unused)[:len(dst)+size], false, nil
 	}}
@@ -107,7 +108,7 @@ func (k integerKind) toFloat(w WireType, precision int) ValueEncoder {
 			magnitude, sign = -magnitude, -1
 		}
 		if bits.Len64(magnitude)-bits.TrailingZeros64(magnitude) > precision {
-			return dst, false, fmt.Errorf("the column would round %s", appendInteger(nil, n, huge))
+			return dst, false, fmt.Errorf("the column would round %q", appendInteger(nil, n, huge))
 		}
 		return appendBinaryFloat(dst, sign*float64(magnitude), w), false, nil
 	}}
@@ -144,7 +145,7 @@ func floatEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 		case w == WireText:
 			return appendFloat(dst, f, size), false, nil
 		case w == wireFloat4 && float64(float32(f)) != f && !math.IsNaN(f):
-			return dst, false, fmt.Errorf("the column would round %v; use float32 for the field, or double precision for the column", f)
+			return dst, false, fmt.Errorf("the column would round %s; use float32 for the field, or double precision for the column", printable.Quoted(f))
 		}
 		return appendBinaryFloat(dst, f, w), false, nil
 	}}, nil

@@ -33,7 +33,7 @@ func timeTextAppender(inner appendFunc, to catalog.Type) appendFunc {
 		t, hasOffset, ok = parseTime(string(text))
 		switch {
 		case isTimeOfDay && ok:
-			return dst, false, fmt.Errorf("the column cannot store the date of %s", printable.Value(string(text)))
+			return dst, false, fmt.Errorf("the column cannot store the date of %s", printable.Excerpt(text))
 		case isTimeOfDay, to.OID == pgtype.TimestamptzOID && !hasOffset, !ok && !bytes.Contains(text, []byte(":")):
 			return out, false, nil // The server discards nothing.
 		case !ok:

@@ -205,7 +205,7 @@ func (l integerParser) parse(text []byte, p unsafe.Pointer) (err error) {
 		if whole, fraction, found := bytes.Cut(text, []byte(".")); found && len(bytes.Trim(fraction, "0")) == 0 {
 			return l.parse(whole, p)
 		}
-		return fmt.Errorf("%s is not an integer in the range of the field's type; use another type", printable.Value(string(text)))
+		return fmt.Errorf("%s is not an integer in the range of the field's type; use another type", printable.Excerpt(text))
 	case l.size == 8:
 		*(*uint64)(p) = n
 	case l.size == 4:
@@ -226,7 +226,7 @@ func parseDuration(text []byte, p unsafe.Pointer) error {
 	// The outer conversions keep arm64 from fusing a product with the sum, so all processors refuse the same intervals.
 	nanos := float64(float64(v.Days)*column.SecondsPerDay*1e9) + float64(float64(v.Microseconds)*1e3)
 	if v.Months != 0 || math.Abs(nanos) >= math.MaxInt64 {
-		return fmt.Errorf("the interval %s has months or is too long for a time.Duration; use a string", printable.Value(string(text)))
+		return fmt.Errorf("the interval %s has months or is too long for a time.Duration; use a string", printable.Excerpt(text))
 	}
 	*(*time.Duration)(p) = time.Duration(v.Days)*24*time.Hour + time.Duration(v.Microseconds)*time.Microsecond
 	return nil
