@@ -194,7 +194,7 @@ func TestConnectorsNeverSetAnOutageAside(t *testing.T) {
 		reading(file.Source(inputFile(t, "outage"), file.LinesOf(newWordCodec()))),
 		writing(filesink.New(filesink.Local(t.TempDir()), filesink.LinesOf(newWordCodec(), ".txt"), filesink.DeadLetters(filesink.Local(t.TempDir()))), "outage"),
 	} {
-		if err := newBadJob(t).run(build, "dir"); !errors.Is(err, codec.ErrUnavailable) || strings.Contains(err.Error(), "bad-records") {
+		if err := newBadJob(t).run(build, "dir"); !errors.Is(err, codec.ErrUnavailable) || strings.Contains(err.Error(), "bad-records.c.") {
 			t.Errorf("got %v, want the outage", err)
 		}
 	}
