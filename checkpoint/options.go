@@ -70,7 +70,8 @@ type Options struct {
 	// job fails, Unlimited for any number. Default 0. Only failures of the
 	// storage and timeouts count: a failing function or sink fails its task.
 	TolerableFailures int
-	// Retained is how many completed checkpoints are kept. Default 3.
+	// Retained is how many completed checkpoints are kept. Default 3. When a checkpoint completes, it
+	// also deletes those that are older than half of EraseWithin.
 	Retained int
 	// Retention defaults to RetainAlways.
 	Retention Retention
@@ -81,6 +82,11 @@ type Options struct {
 	// joins, tumbling windows and patterns may write their whole state while much of it changes.
 	// Savepoints are never incremental.
 	Incremental bool
+	// EraseWithin bounds how long a value of state that was cleared or overwritten, or that has expired, stays in
+	// checkpoints, their local copy and the files of the lsm backend. It is gone with the first checkpoint that
+	// completes after that time. For this, a job rewrites its shared files gradually, four to seven times
+	// within that time. Savepoints never change. Default 7 days, at least 1 second.
+	EraseWithin time.Duration
 	// Dir is where checkpoints and the ledger are stored, in one subdirectory per job. It is a
 	// path, a URL (see runner.WithStorage) or Memory. Empty, the default, disables checkpoints.
 	// Package runner then refuses an unbounded job that writes to another system, unless the option
@@ -110,6 +116,7 @@ func (o *Options) EnsureDefaults() {
 	setDefault(&o.MaxConcurrent, 1)
 	setDefault(&o.Retained, 3)
 	setDefault(&o.Retention, RetainAlways)
+	setDefault(&o.EraseWithin, 7*24*time.Hour)
 	if o.Interval > 0 {
 		o.Interval = max(o.Interval, o.MinPause)
 	}
@@ -139,6 +146,7 @@ func (o *Options) Validate() error {
 	bad(o.Retained < 1, "Retained is %d: it must be at least 1", o.Retained)
 	bad(o.Retention != RetainAlways && o.Retention != DeleteOnCancel && o.Retention != DeleteAtEnd,
 		"Retention is %q: it must be %q, %q or %q", o.Retention, RetainAlways, DeleteOnCancel, DeleteAtEnd)
+	bad(o.EraseWithin < time.Second, "EraseWithin is %v: it must be at least 1s", o.EraseWithin)
 	return errors.Join(errs...)
 }
 

@@ -13,7 +13,8 @@ import (
 func TestDefaults(t *testing.T) {
 	var o checkpoint.Options
 	o.EnsureDefaults()
-	want := checkpoint.Options{Mode: checkpoint.ExactlyOnce, Timeout: 10 * time.Minute, MaxConcurrent: 1, Retained: 3, Retention: checkpoint.RetainAlways}
+	want := checkpoint.Options{Mode: checkpoint.ExactlyOnce, Timeout: 10 * time.Minute, MaxConcurrent: 1, Retained: 3, Retention: checkpoint.RetainAlways,
+		EraseWithin: 7 * 24 * time.Hour}
 	if o != want {
 		t.Errorf("got %+v, want %+v", o, want)
 	}
@@ -41,7 +42,7 @@ func TestIntervalRaisedToMinPause(t *testing.T) {
 func TestValidateReportsAll(t *testing.T) {
 	o := checkpoint.Options{
 		Interval: time.Second, Mode: "sometimes", Timeout: -1, MinPause: time.Second, MaxConcurrent: 2,
-		TolerableFailures: -2, Retained: -1, Retention: "maybe",
+		TolerableFailures: -2, Retained: -1, Retention: "maybe", EraseWithin: time.Millisecond,
 	}
 	o.EnsureDefaults()
 	err := o.Validate()
@@ -50,7 +51,7 @@ func TestValidateReportsAll(t *testing.T) {
 	}
 	for _, part := range []string{
 		`add Dir: "/path/to/checkpoints"`, `Mode is "sometimes"`, "Timeout is -1ns", "MinPause 1s and MaxConcurrent 2",
-		"TolerableFailures is -2", "Retained is -1", `Retention is "maybe"`,
+		"TolerableFailures is -2", "Retained is -1", `Retention is "maybe"`, "EraseWithin is 1ms",
 	} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%q is missing in:\n%v", part, err)

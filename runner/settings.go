@@ -216,6 +216,7 @@ func (j *job) checkpoints() checkpoint.Options {
 		SavepointDir:      j.text(config.SavepointDir),
 	}
 	c.Incremental = config.Get[bool](j.values, config.CheckpointIncremental)
+	c.EraseWithin = j.duration(config.EraseWithin)
 	c.WorldReadable = config.Get[bool](j.values, config.WorldReadable)
 	if j.text(config.CheckpointMode) == config.AtLeastOnce {
 		c.Mode = checkpoint.AtLeastOnce
@@ -308,6 +309,7 @@ func codeEntries(o stream.JobOptions) []config.Entry {
 	es.integer(config.CheckpointTolerable, c.TolerableFailures)
 	es.integer(config.CheckpointRetained, c.Retained)
 	es.text(config.CheckpointRetention, string(c.Retention))
+	es.duration(config.EraseWithin, c.EraseWithin)
 	es.text(config.CheckpointDir, c.Dir)
 	es.text(config.SavepointDir, c.SavepointDir)
 	if c.Incremental {

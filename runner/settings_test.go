@@ -18,6 +18,7 @@ func TestCodeOptionsSurvive(t *testing.T) {
 	all := checkpoint.Options{
 		Interval: 1500 * time.Millisecond, Mode: checkpoint.AtLeastOnce, Timeout: time.Hour, MinPause: 20 * time.Millisecond, MaxConcurrent: 1,
 		TolerableFailures: checkpoint.Unlimited, Retained: 8, Retention: checkpoint.DeleteAtEnd, Dir: "/d", SavepointDir: "/s",
+		EraseWithin: 36 * time.Hour,
 	}
 	none := checkpoint.Options{}
 	none.EnsureDefaults()

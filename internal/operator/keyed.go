@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/liveread"
@@ -45,6 +46,8 @@ type Keyed struct {
 	store, main *store
 	sideStores  []*SideStore
 	placement   placement
+	// rewriteTimer is nil unless rewriteRegularly has started it.
+	rewriteTimer *time.Timer
 
 	batch batch
 	// tick is the method tickAt, bound once. It keeps Tick small enough to be inlined.
@@ -99,6 +102,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	k.tick, k.Cursor.Diverts = k.tickAt, c.Diverts()
 	k.Cursor.Arena.OnFailure(k.abort)
 	k.answerRecalls()
+	k.rewriteRegularly()
 	if !k.Windowed { // A timer of the user may set the next one without end.
 		k.guard = &timerGuard{limit: k.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}
@@ -262,6 +266,9 @@ func (k *Keyed) withKey(err error) error {
 
 // Snapshot freezes the keyed state and the timers, and adds the watermark.
 func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	if err := k.rewrite(); err != nil {
+		return stage.Part{}, err
+	}
 	if err := k.placeAtBarrier(b); err != nil {
 		return stage.Part{}, err
 	}
@@ -295,6 +302,9 @@ func (k *Keyed) Close() error { return k.CloseAfter(func() error { return nil })
 // CloseAfter calls f without a current key and then releases the store, even if f panics.
 func (k *Keyed) CloseAfter(f func() error) error {
 	k.Cursor.P = nil // A failure leaves its key current.
+	if k.rewriteTimer != nil {
+		k.rewriteTimer.Stop()
+	}
 	for _, t := range k.sideStores {
 		defer t.store.Close()
 	}

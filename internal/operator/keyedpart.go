@@ -43,9 +43,11 @@ func (p keyedPart) FlushDirty(store bool) error { return p.Frozen.FlushDirty(sto
 func (p keyedPart) Store(ctx context.Context, b *stage.Barrier, up *snapshot.Upload, sub *snapshot.Subtask) (stored bool, err error) {
 	switch {
 	case p.HasFiles() && len(p.raw) == 0:
+		sub.Rewritten = p.Rewritten()
 		sub.Native, err = p.StoreNative(ctx, up)
 		return true, err
 	case p.chain != nil && p.IsInMemory() && b.Kind != snapshot.Savepoint:
+		sub.Rewritten = p.Rewritten()
 		return true, p.chain.Store(ctx, p, up, sub)
 	}
 	return false, nil

@@ -46,6 +46,9 @@ type Spiller interface {
 	Spill() (bool, error)
 	// SpilledRecords returns the number of records in files.
 	SpilledRecords() int
+	// RewriteFiles replaces each file that has existed for period milliseconds with one that has only the live records.
+	// It emits nothing.
+	RewriteFiles(now, period int64) error
 }
 
 // placement is where a subtask keeps its state.

@@ -30,8 +30,11 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 		options.OnRestore = c.Restore.Progress.Step
 	}
 	s, err := newStore(c, keys, &options)
-	if err != nil || !restores {
+	if err != nil {
 		return s, err
+	}
+	if !restores {
+		return s, scheduleRewrites(c, s)
 	}
 	returned := false
 	defer func() {
@@ -45,6 +48,7 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 	}
 	if err == nil {
 		finishRestore(s, keys, c.Restore, files)
+		err = scheduleRewrites(c, s)
 	}
 	returned = true
 	return s, err

@@ -10,6 +10,7 @@
 //   - debezium: the events of Debezium's embedded engine.
 //   - destinations: starts whose destination has output that their directory does not know.
 //   - downtime: times to live and Dedupe after downtime and in backlogs.
+//   - erasure: the time within which removed data leaves the files of a job.
 //   - eventtime: idleness, assigned event time, and the watermarks that survive a restart.
 //   - evolution: changed types in every place that stores a type of the user.
 //   - growth: the cost of every operator and state method as one key grows.

@@ -89,7 +89,7 @@ type Options struct {
 	HeapMemory int64
 	// LSMMemory is the memory of the LSM backend, in bytes over all subtasks. The default is 40% of
 	// the process's memory limit (less below 1.7 GiB), or 1 GiB if that is unknown. LSMDir is the backend's local
-	// directory, which several jobs may share. The default is weir-state in the directory for
+	// directory, which several jobs may share. Each creates a private folder there. The default is the directory for
 	// temporary files.
 	LSMMemory int64
 	LSMDir    string

@@ -49,6 +49,7 @@ const (
 	HeapMemory   = "state.backend.heap.memory"
 	LSMMemory    = "state.backend.lsm.memory"
 	LSMDir       = "state.backend.lsm.dir"
+	EraseWithin  = "state.erase-within"
 
 	Failover          = "jobmanager.execution.failover-strategy"
 	RestartType       = "restart-strategy.type"
@@ -176,7 +177,7 @@ var options = append([]*Option{
 	{Key: StopTimeout, Kind: duration(0), Default: "25 s",
 		Help: "A stop that makes no progress for this long is aborted, and the job fails with its last checkpoint kept. 0 waits without a limit."},
 	{Key: CheckpointRetained, Kind: integer(1, math.MaxInt32), Default: "3", Old: []string{"state.checkpoints.num-retained"},
-		Help: "Number of completed checkpoints to retain."},
+		Help: "Number of completed checkpoints to retain, unless they are older than half of state.erase-within."},
 	{Key: CheckpointRetention, Kind: choice(RetainAlways, DeleteOnCancel, DeleteAlways, "retain="+RetainAlways, "delete-on-cancel="+DeleteOnCancel, "delete="+DeleteAlways), Default: RetainAlways,
 		Help: "What happens to checkpoints when the job ends: they are always retained, deleted if the job is cancelled, or deleted."},
 	{Key: PreferCheckpoint, Kind: boolean(), Default: "false",
@@ -216,8 +217,10 @@ var options = append([]*Option{
 		Help: "Memory limit for keyed state with the heap backend, across all subtasks. Above it, the job fails with an error that names the largest states, before the operating system kills the process. On macOS and Windows there is no limit by default."},
 	{Key: LSMMemory, Kind: size(), DefaultText: "40% of the memory available to the process",
 		Help: "Memory budget of the lsm backend, across all subtasks. The process needs twice this amount plus 128 mb, and more with hundreds of keyed subtasks or with very large values. On macOS and Windows the default is 1 gb."},
-	{Key: LSMDir, Kind: text(), DefaultText: "weir-state in the temporary directory", Old: []string{"state.backend.rocksdb.localdir"},
-		Help: "Local directory of the lsm backend. Jobs may share it. Files left by a killed process are removed at the next start."},
+	{Key: LSMDir, Kind: text(), DefaultText: "the temporary directory", Old: []string{"state.backend.rocksdb.localdir"},
+		Help: "Local directory of the lsm backend. Jobs may share it: each creates a private folder there. Files left by a killed process are removed at the next start."},
+	{Key: EraseWithin, Kind: duration(time.Second), Default: "168 h",
+		Help: "Time within which a cleared, overwritten or expired value leaves the checkpoints, the local copy and the files of lsm. The default is seven days. A job rewrites its shared files gradually, four to seven times within this time, and retains no earlier checkpoint that is older than half of it."},
 	{Key: snapshot.JSONFormKey, VariableYields: true, Kind: choice(string(snapshot.FormExact), string(snapshot.FormJSON)), DefaultText: "the form of the restored state, or exact",
 		Help: "How state outside tables stores a type for which codec.For writes JSON. exact stores it field by field. json applies its json tags and JSON methods. A restore converts state of the other form."},
 

@@ -220,5 +220,6 @@ func (c *Config) core() *Core {
 		MaxConcurrent: o.MaxConcurrent, TolerableFailures: o.TolerableFailures, Retained: o.Retained, Retention: o.Retention,
 		AtLeastOnce: o.Mode == checkpoint.AtLeastOnce, RepeatsRows: c.RepeatsRows, SavepointDir: o.SavepointDir,
 		NextID: c.Attempt.NextID, Owned: c.Attempt.Owned, Seed: c.Seed, Recovery: c.Recovery.Milliseconds(),
+		OwnedTimes: c.Attempt.OwnedTimes, RetainedAge: snapshot.RetainedAge(o.EraseWithin).Milliseconds(),
 	})
 }

@@ -3,6 +3,7 @@ package coord
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -32,6 +33,10 @@ type CoreOptions struct {
 	// Owned are completed checkpoints of earlier attempts that retention may
 	// delete, ascending. Their commits are resolved.
 	Owned []int64
+	// OwnedTimes has the times at which checkpoints of Owned were triggered.
+	OwnedTimes map[int64]int64
+	// RetainedAge is the age from which a checkpoint is not retained beside a later one, or 0 for no limit.
+	RetainedAge int64
 	// Seed chooses the moment of the first periodic checkpoint.
 	Seed uint64
 	// Recovery is as in Config.
@@ -67,6 +72,8 @@ type Core struct {
 
 	// completed are the checkpoints that retention counts, ascending.
 	completed []int64
+	// triggered has the times at which they were triggered, as far as they are known.
+	triggered map[int64]int64
 	// orphans are fully acknowledged checkpoints whose Publish failed, so their _metadata may
 	// exist. The next completion deletes them.
 	orphans []int64
@@ -142,8 +149,11 @@ func (p *pending) plainSavepoint() bool { return p.kind == snapshot.Savepoint &&
 
 // NewCore returns a core that waits for Started.
 func NewCore(o CoreOptions) *Core {
+	triggered := map[int64]int64{}
+	maps.Copy(triggered, o.OwnedTimes)
 	return &Core{
-		opt: o, next: max(o.NextID, 1), completed: slices.Clone(o.Owned), paces: map[string]commitPace{},
+		triggered: triggered,
+		opt:       o, next: max(o.NextID, 1), completed: slices.Clone(o.Owned), paces: map[string]commitPace{},
 		tasks: map[stage.TaskID]bool{}, down: map[stage.TaskID]bool{},
 		openings: openings{last: map[stage.TaskID]Opening{}},
 	}

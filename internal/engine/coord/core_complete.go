@@ -28,15 +28,27 @@ func (c *Core) publishNext() {
 }
 
 // deletable returns the checkpoints to delete when the next checkpoint completes: the orphans, and
-// the checkpoints beyond the retained number whose commits are resolved.
+// the checkpoints beyond the retained number or age whose commits are resolved.
 func (c *Core) deletable() []int64 {
 	ids := slices.Clone(c.orphans)
 	resolved := func(id int64) bool { return len(c.uncommitted) == 0 || id < c.uncommitted[0] }
-	for i, excess := 0, len(c.completed)+1-c.opt.Retained; i < excess && resolved(c.completed[i]); i++ {
+	excess := len(c.completed) + 1 - c.opt.Retained
+	for i, id := range c.completed {
+		if c.isTooOld(id) {
+			excess = max(excess, i+1)
+		}
+	}
+	for i := 0; i < excess && resolved(c.completed[i]); i++ {
 		ids = append(ids, c.completed[i])
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// isTooOld reports whether a completed checkpoint would keep removed data for too long.
+func (c *Core) isTooOld(id int64) bool {
+	triggered, known := c.triggered[id]
+	return known && c.opt.RetainedAge > 0 && c.now-triggered >= c.opt.RetainedAge
 }
 
 func (c *Core) onPublished(e Published) {
@@ -105,9 +117,13 @@ func (c *Core) complete(p *pending) {
 	c.failures, c.latest = 0, p.id
 	gone := func(id int64) bool { return slices.Contains(p.deletes, id) }
 	c.completed = slices.DeleteFunc(c.completed, gone)
+	for _, id := range p.deletes {
+		delete(c.triggered, id)
+	}
 	c.orphans = slices.DeleteFunc(c.orphans, gone)
 	if p.kind != snapshot.Savepoint {
 		c.completed = append(c.completed, p.id)
+		c.triggered[p.id] = p.triggered
 	}
 	c.beginCommits()
 	c.uncommitted = append(c.uncommitted, p.id)

@@ -41,6 +41,8 @@ type Attempt struct {
 	LedgerID string
 	// Owned holds the ids of earlier checkpoints that the engine may delete, in ascending order.
 	Owned []int64
+	// OwnedTimes has the times in milliseconds at which those in the job's directory were triggered.
+	OwnedTimes map[int64]int64
 	// Claimed holds the locations of the owned snapshots outside the job's directory.
 	Claimed map[int64]Location
 	// SharedRefs counts the references to shared files from the snapshots in the job's directory.

@@ -44,6 +44,17 @@ func (s *starter) ownedCheckpoints(ctx context.Context) (ids []int64, elsewhere 
 	return ids, elsewhere
 }
 
+// triggerTimes returns the times of the snapshots in the job's directory that have one of the ids.
+func (s *starter) triggerTimes(ids []int64) map[int64]int64 {
+	times := map[int64]int64{}
+	for _, f := range s.view.found {
+		if f.meta != nil && slices.Contains(ids, f.ref.ID) {
+			times[f.ref.ID] = f.meta.Triggered
+		}
+	}
+	return times
+}
+
 // claimedAt locates a claimed external snapshot. It returns false if the snapshot was already
 // deleted or cannot be read.
 func (s *starter) claimedAt(ctx context.Context, ref Ref) (Location, bool) {

@@ -146,6 +146,7 @@ func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	}
 	killpoint.Reach("start.recorded")
 	a.Owned, a.Claimed = s.ownedCheckpoints(ctx)
+	a.OwnedTimes = s.triggerTimes(a.Owned)
 	a.SharedRefs = s.countSharedRefs(ctx)
 	a.Share = from.found != nil && !from.ref.External && s.ledger.history().engineOwns(from.ref)
 	s.Logger.Info("job started", "job", s.Job, "lineage", a.Lineage, "attempt", a.Number, "from", describeOrigin(from))

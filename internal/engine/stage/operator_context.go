@@ -50,6 +50,8 @@ type Context struct {
 	MaxSpilled int64
 	// Incremental is true if checkpoints of state in memory store only the changes.
 	Incremental bool
+	// RewritePeriod is the time within which each file with keyed state must be rewritten, or 0 for never.
+	RewritePeriod time.Duration
 	// Now is the wall clock in ms since the epoch: processing time and TTL.
 	Now func() int64
 	// Restore is what a snapshot holds for the operator, nil on a fresh start.
@@ -174,6 +176,8 @@ type Restore struct {
 	// Chain is the stored subtask that had the same key groups, if later checkpoints may refer to
 	// its files. Otherwise it is nil.
 	Chain *snapshot.Subtask
+	// Subtasks are all stored subtasks of the operator. They must not be changed.
+	Subtasks []snapshot.Subtask
 	// Keyed passes the stored state of the given key groups to a loader. It is not needed if
 	// Context.Tier has restored the state.
 	Keyed func(groups keygroup.Range, to snapshot.Loader) error

@@ -3,7 +3,6 @@ package worker
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 )
 
 // DefaultHeapMemory returns the bytes that the heap backend may use in a process with the given memory
@@ -20,5 +19,6 @@ func DefaultLSMMemory(limit int64) int64 {
 // LSMProcessMemory returns the bytes within which a process stays whose LSM backend has a budget.
 func LSMProcessMemory(budget int64) int64 { return 2*budget + 128<<20 }
 
-// DefaultLSMDir returns the directory for the LSM backend's working files.
-func DefaultLSMDir() string { return filepath.Join(os.TempDir(), "weir-state") }
+// DefaultLSMDir returns the directory for the LSM backend's private folders. A common subdirectory would belong to
+// the user who created it first.
+func DefaultLSMDir() string { return os.TempDir() }

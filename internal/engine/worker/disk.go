@@ -1,6 +1,23 @@
 package worker
 
-import "github.com/weirstream/weir/internal/state/ondisk"
+import (
+	"errors"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/state/ondisk"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/localdisk"
+)
+
+// rewritePeriod returns stage.Context.RewritePeriod. A test harness has none, because its clock jumps and its results
+// must not depend on chance.
+func (c *Config) rewritePeriod() time.Duration {
+	if c.Stepped {
+		return 0
+	}
+	return snapshot.RewritePeriod(c.Checkpoint.EraseWithin)
+}
 
 // openDisk opens the local disk if the job has keyed state and uses the lsm backend.
 func (w *Worker) openDisk() error {
@@ -25,8 +42,11 @@ func (w *Worker) openDisk() error {
 	}
 	d, err := ondisk.Open(ondisk.Options{
 		Dir: w.cfg.LSM.Dir, Memory: w.cfg.LSM.Memory, Stores: stores, Incremental: true, Logger: w.cfg.Logger,
-		Downloads: w.reader.Tables(),
+		Downloads: w.reader.Tables(), PurgeInterval: w.cfg.rewritePeriod(),
 	})
+	if errors.Is(err, localdisk.ErrNotPrivate) {
+		return recovery.AsFatal(err)
+	}
 	if err != nil {
 		return err
 	}

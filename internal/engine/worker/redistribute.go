@@ -50,6 +50,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if r.ShareFiles && len(op.Subtasks) == parallelism && keepsAllStates {
 		out.Chain = &op.Subtasks[subtask]
 	}
+	out.Subtasks = op.Subtasks
 	out.Keyed = keyed.read
 	out.Progress = keyed
 	return out

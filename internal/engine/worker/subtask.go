@@ -196,6 +196,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Load: s.stage.Load, Backlog: s.stage.Backlog, Settings: cfg.Plan.Settings,
 		Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}
+	c.RewritePeriod = cfg.rewritePeriod()
 	c.Metrics.Watermark.Store(math.MinInt64)
 	c.WatermarkFloor = sub.From.watermarkFloor(c)
 	if w.disk != nil {

@@ -103,13 +103,41 @@ func (o *intervalOp) mergeRuns(log *log) error {
 			first, least = i, size
 		}
 	}
-	merged, err := o.runWriter(log).FromRuns(log.runs[first : first+mergedRuns])
+	if err := o.replaceRuns(log, first, first+mergedRuns); err != nil {
+		return err
+	}
+	return o.moveCrowded()
+}
+
+// replaceRuns replaces the runs in [first, end) with one that has their live records, if they have any.
+func (o *intervalOp) replaceRuns(log *log, first, end int) error {
+	merged, err := o.runWriter(log).FromRuns(log.runs[first:end])
 	if err != nil {
 		return err
 	}
-	log.dropRuns(first, first+mergedRuns)
+	log.dropRuns(first, end)
 	if merged != nil {
 		log.runs = slices.Insert(log.runs, first, merged)
+	}
+	return nil
+}
+
+// RewriteFiles implements operator.Spiller. One live record would otherwise keep all records of its run on the disk.
+func (o *intervalOp) RewriteFiles(now, period int64) error {
+	o.expireLogs()
+	for i := range o.logs.logs {
+		log := &o.logs.logs[i]
+		for at := len(log.runs) - 1; at >= 0; at-- { // A replacement may remove the run.
+			run := log.runs[at]
+			// The minimum covers a clock that was set back.
+			run.Since = min(cmp.Or(run.Since, now), now)
+			if now-run.Since < period {
+				continue
+			}
+			if err := o.replaceRuns(log, at, at+1); err != nil {
+				return err
+			}
+		}
 	}
 	return o.moveCrowded()
 }

@@ -35,6 +35,8 @@ type Run struct {
 	// Len is the number of records, and Oldest and Newest bound their times. They include expired and taken records.
 	Len            int
 	Oldest, Newest int64
+	// Since is 0 in a new run. Its owner may set it to a time at which the file existed.
+	Since int64
 
 	file           heap.LocalFile
 	blocks         []block

@@ -86,6 +86,7 @@ func (c *Map[K]) adopt() {
 	})
 	if c.TTL.On() {
 		c.Field.Expire = c.expire
+		c.Field.ExpireAll = c.expireAll
 		c.Field.Prune = c.TTL.pruneElements(c.key.Size, c.Place.Format.Size)
 	}
 }
@@ -300,6 +301,20 @@ func (c *Map[K]) expire(p entry.Ptr, a *memory.Arena, now int64) {
 		c.Maps.Unswept++
 	}
 	s.SetSweep(at)
+}
+
+// expireAll implements entry.Field.ExpireAll.
+func (c *Map[K]) expireAll(p entry.Ptr, a *memory.Arena, now int64) {
+	s := c.Slot(p)
+	for at := int(s.Count) - 1; at >= 0; at-- {
+		switch {
+		case !c.TTL.expired(*TimeAt(c.Maps.At(s, a, at)), now):
+		case s.Count == 1:
+			c.clear(p, a)
+		default:
+			c.Maps.Remove(s, a, at)
+		}
+	}
 }
 
 func (c *Map[K]) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {

@@ -98,6 +98,8 @@ type Field struct {
 	// Expire drops the parts that have expired at now, and clears the field if nothing is left. It
 	// is nil without a TTL. The entry is writable (see Cursor).
 	Expire func(p Ptr, a *memory.Arena, now int64)
+	// ExpireAll is nil unless one call of Expire may check only a part of the value. It checks all of it.
+	ExpireAll func(p Ptr, a *memory.Arena, now int64)
 	// Expired, if not nil, reports whether Expire would change the present value. It writes nothing.
 	Expired func(p Ptr, now int64) bool
 	// Prune appends to dst the parts of an encoded value that have not expired at now, or nothing

@@ -136,16 +136,31 @@ func (l *link) basesToReplace(state int64) int {
 
 // oldestBases returns a flag for each key group, which is true for the n with the oldest bases.
 func (l *link) oldestBases(n int) []bool {
+	oldest := make([]bool, len(l.bases))
+	if n == 0 {
+		return oldest
+	}
 	order := make([]int, len(l.bases))
 	for g := range order {
 		order[g] = g
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(l.bases[a].file, l.bases[b].file) })
-	oldest := make([]bool, len(order))
 	for _, g := range order[:n] {
 		oldest[g] = true
 	}
 	return oldest
+}
+
+// addRewritten sets the flags of the key groups that the store has rewritten since the link, given
+// ChainPart.RewriteTimes. It returns the number of all set flags.
+func (l *link) addRewritten(whole []bool, times []int64) (n int) {
+	for g := range whole {
+		whole[g] = whole[g] || l.rewriteTimes != nil && times[g] != l.rewriteTimes[g]
+		if whole[g] {
+			n++
+		}
+	}
+	return n
 }
 
 // replaceBases records the bases that the last file holds, given the size of each key group in that file, and drops

@@ -41,6 +41,8 @@ type link struct {
 	bases []groupBase
 	// tiny describes the last files, as far as they may be merged; see delta_merge.go.
 	tiny []tinyDelta
+	// rewriteTimes is ChainPart.RewriteTimes.
+	rewriteTimes []int64
 }
 
 // ChainPart is the snapshot that a Chain writes: a Frozen, or a wrapper that adds its own sections.
@@ -58,6 +60,7 @@ type ChainPart interface {
 	Completed(number uint32)
 	MayMergeFrom(number uint32)
 	Bytes() int64
+	RewriteTimes() []int64
 	Release()
 }
 
@@ -77,6 +80,13 @@ func (c *Chain) ResumeFrom(sub *snapshot.Subtask, states []snapshot.State) {
 		l.files = append(l.files, snapshot.File{Name: name})
 	}
 	c.links = append(c.links, l)
+}
+
+// setRestoredTimes sets the rewriteTimes of the link that ResumeFrom has added, if there is one.
+func (c *Chain) setRestoredTimes(times []int64) {
+	for _, l := range c.links {
+		l.rewriteTimes = times
+	}
 }
 
 // Store writes an operator's state through up, as a delta if possible, and records the files of the
@@ -162,8 +172,10 @@ func declaresAll(declared, stored []snapshot.State) bool {
 func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*link, error) {
 	all := p.Groups().Len()
 	replaced, level, state := all, 0, p.Bytes()
+	whole := slices.Repeat([]bool{true}, all)
 	if l != nil {
-		replaced = l.basesToReplace(state)
+		whole = l.oldestBases(l.basesToReplace(state))
+		replaced = l.addRewritten(whole, p.RewriteTimes())
 	}
 	switch {
 	case replaced == all:
@@ -180,12 +192,12 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 		// The file is a plain delta, and may replace the last tiny deltas.
 		l, level = l.beforeMerge(p)
 	}
-	w := &chainWriter{part: p, operator: p.Operator(), since: l.number, whole: l.oldestBases(replaced)}
+	w := &chainWriter{part: p, operator: p.Operator(), since: l.number, whole: whole}
 	f, err := up.PutData(ctx, func(to io.Writer) error { return w.write(ctx, to) })
 	if err != nil {
 		return nil, err
 	}
-	next := &link{number: p.Number(), files: append(slices.Clone(l.files), f), bases: l.bases}
+	next := &link{number: p.Number(), files: append(slices.Clone(l.files), f), bases: l.bases, rewriteTimes: p.RewriteTimes()}
 	if replaced > 0 {
 		next.replaceBases(w.whole, w.sizes, state)
 	} else {

@@ -57,7 +57,7 @@
 // # Maintenance
 //
 // After each batch, the store sweeps some positions for expired state (expire.go). After a batch or an advance, and in
-// Tidy, it returns the memory of a past peak (shrink.go).
+// Tidy, it returns the memory of a past peak (shrink.go). Rewrite takes removed data out of its files (rewrite*.go).
 //
 // # The cache of the LSM tier
 //
@@ -85,6 +85,7 @@
 //	tier_timers.go     loading evicted keys whose timers are due
 //	tier_prefetch.go   loading the keys of the next timers in row order
 //	tier_expire.go     the TTL sweep over rows on disk
+//	tier_rewrite.go    replacing the rows of key groups, so that removed data leaves the files
 //	tier_dirty.go      per-page bitmaps of dirty entries
 //	tier_flush.go      writing dirty entries to the tier for a snapshot
 //	tier_encode.go     writing a canonical snapshot from the tier

@@ -30,6 +30,8 @@ type sweep struct {
 	// lenient is true if reads return the expired values of the fields. A faster sweep would change those results, so
 	// such a sweep is never behind, and begins each run at the first key.
 	lenient bool
+	// thorough is true for the sweep of a rewrite, which visits a key only once and so checks all of a large map.
+	thorough bool
 	// next is the position at which the sweep of the tables continues.
 	next   location
 	behind bool
@@ -94,7 +96,11 @@ func (c *core) sweepRun(s *sweep, t *table, to uint32) (emptied int) {
 		}
 		c.preserveAt(g, t, pos)
 		for _, f := range s.fields {
-			if bits&f.Bit != 0 {
+			switch {
+			case bits&f.Bit == 0:
+			case s.thorough && f.ExpireAll != nil:
+				f.ExpireAll(p, c.arena, c.cur.Now)
+			default:
 				f.Expire(p, c.arena, c.cur.Now)
 			}
 		}

@@ -32,6 +32,8 @@ type Frozen struct {
 	// touched is the number of snapshots taken before the state was last accessed.
 	touched uint32
 	bytes   int64
+	// rewriteTimes are those of the barrier.
+	rewriteTimes rewriteTimes
 	// largeMaps is false if no entry has a large map.
 	largeMaps bool
 	// byTime is nil unless AddByTime was called.
@@ -81,11 +83,12 @@ func (c *core) Freeze() *Frozen {
 	f := &Frozen{core: c, seq: c.seq, now: c.cur.Now, view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
 	f.largeMaps = c.cur.LargeMaps
 	f.hold = c.cur.Hold
+	f.rewriteTimes = c.rewrites.times
 	if c.delta.on {
 		f.removed, f.floor = c.endInterval()
 		f.earlier = c.delta.earlier
 		f.touched = c.delta.touched
-		f.bytes = int64(c.Len())*int64(c.size) + int64(c.arena.Live())
+		f.bytes = c.liveBytes()
 	}
 	for i := range c.tables {
 		if t := &c.tables[i]; t.array != nil {

@@ -163,12 +163,13 @@ type core struct {
 	domains [2]domain
 
 	// cache is nil without a tier.
-	cache   *Cache
-	delta   deltaTracker
-	chain   *Chain
-	usage   usage
-	oneWord [1]uint64
-	oneText [1]string
+	cache    *Cache
+	delta    deltaTracker
+	chain    *Chain
+	rewrites rewriteSchedule
+	usage    usage
+	oneWord  [1]uint64
+	oneText  [1]string
 	// texts is the block from which keyText takes its results.
 	texts []byte
 

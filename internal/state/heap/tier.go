@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
@@ -41,6 +42,13 @@ type Tier interface {
 	// Maintain lets the tier reorganize itself, and may commit the writes to Elements. The stage calls it regularly,
 	// while no Changes are open and no snapshot is being flushed. cached is the size of the store in bytes.
 	Maintain(cached int64) error
+	// RewriteSteps returns the number of calls of Rewrite over which all key groups should be spread. It is 0 while a
+	// TierSnapshot prevents a rewrite.
+	RewriteSteps() int
+	// Rewrite replaces each row of an entry in groups with the result of current, or deletes it if that is empty. No
+	// earlier version of a row of these key groups stays in the files, once the other key groups in those files are rewritten
+	// too. The conditions of Maintain apply.
+	Rewrite(groups keygroup.Range, current func(key, row []byte) ([]byte, error)) error
 	// Successor returns a new, empty tier on the same disk.
 	Successor() Tier
 	// NewFile creates a temporary file on the same disk. The file may outlive the tier.

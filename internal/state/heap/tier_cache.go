@@ -21,6 +21,7 @@ import (
 //	tables:    noteResize, vacantIn, removeVacant
 //	timers:    beginGrowth, loadDue, loadRef, pin, isAbsent, dropAll
 //	snapshots: finishSpills, startFlush, recordFlush
+//	rewrites:  rewriteSteps, rewrite
 //	restoring: beginGroup, putRestored, endRestoredKey, tierError
 //	reading:   mayHaveRows, tierKeys, peekRow, peekHeads, peekSpilled
 //

@@ -169,11 +169,17 @@ func (c *Cache) sweepRow(key, row []byte, mask uint32) (removed int, err error) 
 
 // hasEntry reports whether the key of a row is in the cache.
 func (c *Cache) hasEntry(rowKey []byte) (bool, error) {
+	p, err := c.entryOf(rowKey)
+	return p != nil, err
+}
+
+// entryOf returns the entry with the key of a row, or nil.
+func (c *Cache) entryOf(rowKey []byte) (entry.Ptr, error) {
 	if err := c.store.bindKey(rowKey[prefixBytes:]); err != nil {
-		return false, err
+		return nil, err
 	}
 	group := int(binary.BigEndian.Uint16(rowKey)) - c.store.groups.First
-	return c.store.find(&c.store.tables[group], binary.BigEndian.Uint32(rowKey[groupBytes:]), 0) != nil, nil
+	return c.store.find(&c.store.tables[group], binary.BigEndian.Uint32(rowKey[groupBytes:]), 0), nil
 }
 
 // pruneRow reports whether a field in mask has expired parts. If so, it sets c.row to the rest

@@ -41,7 +41,7 @@ const (
 	streamMemory = 64 << 20
 )
 
-// Options configures a Disk. All fields except Incremental, Downloads and FS are required.
+// Options configures a Disk. All fields except Incremental, PurgeInterval, Downloads and FS are required.
 type Options struct {
 	// Dir is the root of the local directories; several processes may share it.
 	Dir string
@@ -51,7 +51,9 @@ type Options struct {
 	Stores int
 	// Incremental is true if checkpoints store the database files.
 	Incremental bool
-	Logger      *slog.Logger
+	// PurgeInterval is how often the databases that no store rewrites are compacted, or 0 for never.
+	PurgeInterval time.Duration
+	Logger        *slog.Logger
 	// Downloads has the tables that Reopen need not copy.
 	Downloads *Downloads
 	// FS replaces the file system under Dir in tests.

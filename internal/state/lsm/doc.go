@@ -24,6 +24,7 @@
 //     shortened or replaced fails.
 //   - A failed flush, a failed manifest write, a lost file or a corrupt block fails the tier permanently
 //     (health.go). The attempt fails, but the process does not exit or hang.
+//   - Old rows leave the files by Tier.Rewrite (rewrite.go), or by a regular compaction (purge.go).
 //   - Table files are immutable, so snapshots may share them. A local file is never a hard link to a file
 //     in checkpoint storage, but a restored table may be one to the local copy (see Downloads).
 package lsm

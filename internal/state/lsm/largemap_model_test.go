@@ -241,6 +241,9 @@ func (r *mapRun) barrier(b mapBackend) {
 	var frozen []*heap.Frozen
 	flushed := make(chan error, len(r.stores))
 	for _, s := range r.stores {
+		if b != cachedMaps || len(r.pending) == 0 { // A rewrite waits for the flushes that this backend puts off.
+			r.check(s.Core().Rewrite(id, r.t.Context().Err))
+		}
 		f := s.Freeze()
 		frozen = append(frozen, f)
 		switch {

@@ -135,6 +135,7 @@ func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) 
 			s.Chain().ResumeFrom(&old.sub, old.states)
 		}
 	}
+	s.Core().ScheduleRewrites(5, j.last, nil) // The clock of the rewrites is the id of the checkpoint.
 	j.attempt++
 	s.uploads = snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: j.attempt, Stage: "op"}, files)
 	return s

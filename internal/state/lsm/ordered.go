@@ -102,7 +102,7 @@ func (o orderedSnapshot) Get(key []byte, found func(value []byte)) error {
 }
 
 func (o orderedSnapshot) Walk(b ordered.Bounds, descending bool) (ordered.Cursor, error) {
-	options := &pebble.IterOptions{LowerBound: tagged(nil, b.Lower)}
+	options := &pebble.IterOptions{LowerBound: tagged(nil, b.Lower), UpperBound: []byte{orderedTag + 1}}
 	if b.Empty() {
 		options.UpperBound = options.LowerBound
 	} else if b.Upper != nil {

@@ -119,6 +119,7 @@ func (s *growingStore) move() error {
 	if err != nil {
 		return onDisk(err)
 	}
+	t.purgeRegularly()
 	small := s.small
 	defer small.Close()
 	s.Store = &orderedStore{tier: t}

@@ -67,6 +67,7 @@ func (t *Tier) joinShared() error {
 		if err != nil {
 			return err
 		}
+		tier.purgeRegularly()
 		d.shared = &sharedDatabase{tier: tier}
 	}
 	s := d.shared

@@ -40,6 +40,10 @@ type Tier struct {
 	loads    atomic.Int64
 	captures int
 	health   *health
+	// snapshots counts the open snapshots of the tier's own database.
+	snapshots atomic.Int32
+	// stopPurging is nil unless purgeRegularly has started its goroutine.
+	stopPurging func()
 	// dirty is true if the memtable has unflushed writes. flushing is closed when the last
 	// requested flush ends.
 	dirty    atomic.Bool
@@ -203,10 +207,12 @@ func (t *Tier) Snapshot() (heap.TierSnapshot, error) {
 	if err := t.open(); err != nil {
 		return nil, err
 	}
-	m := tierSnapshot{s: t.db.NewSnapshot(), space: t.space}
+	m := tierSnapshot{s: t.db.NewSnapshot(), space: t.space, tier: t}
 	if t.parked != nil {
 		m.shared = t.parked.shared
 		m.shared.retain()
+	} else {
+		t.snapshots.Add(1)
 	}
 	return m, nil
 }
@@ -214,6 +220,7 @@ func (t *Tier) Snapshot() (heap.TierSnapshot, error) {
 type tierSnapshot struct {
 	s     *pebble.Snapshot
 	space keySpace
+	tier  *Tier
 	// shared is nil for a snapshot of the tier's own database. The tier may leave it before the snapshot ends.
 	shared *sharedDatabase
 }
@@ -225,6 +232,8 @@ func (m tierSnapshot) Scan(prefix []byte, found func(key, row []byte) error) err
 func (m tierSnapshot) Close() error {
 	if m.shared != nil {
 		defer m.shared.release()
+	} else {
+		defer m.tier.snapshots.Add(-1)
 	}
 	return m.s.Close()
 }
@@ -233,6 +242,9 @@ func (m tierSnapshot) Close() error {
 // to 2 s for a gigabyte on a busy disk. Disk.Close waits for it.
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
+	if t.stopPurging != nil {
+		t.stopPurging()
+	}
 	t.replaceFilter(0)
 	t.elements.unsorted.release()
 	err := t.elements.Idle()

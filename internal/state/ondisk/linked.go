@@ -50,6 +50,7 @@ func Open(o Options) (Disk, error) {
 	downloads, _ := o.Downloads.(*lsm.Downloads)
 	d, err := lsm.Open(lsm.Options{
 		Dir: o.Dir, Memory: o.Memory, Stores: o.Stores, Incremental: o.Incremental, Logger: o.Logger, Downloads: downloads,
+		PurgeInterval: o.PurgeInterval,
 	})
 	if err != nil {
 		return nil, err

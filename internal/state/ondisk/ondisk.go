@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/download"
@@ -39,11 +40,12 @@ func CheckFiles() error {
 
 // Options are those of lsm.Open.
 type Options struct {
-	Dir         string
-	Memory      int64
-	Stores      int
-	Incremental bool
-	Logger      *slog.Logger
+	Dir           string
+	Memory        int64
+	Stores        int
+	Incremental   bool
+	PurgeInterval time.Duration
+	Logger        *slog.Logger
 	// Downloads is nil or a result of NewDownloads.
 	Downloads download.Tables
 }

@@ -91,6 +91,20 @@ func TestGoldenOnlyEarly(t *testing.T) {
 	golden(t, file.New(dir), want())
 }
 
+func TestGoldenRewritten(t *testing.T) {
+	want := func() *Metadata {
+		m := sampleMetadata3(maxInline + 4)
+		last := &m.Operators[len(m.Operators)-1]
+		last.Subtasks[0].Rewritten = []Rewritten{{First: 0, Last: 15, Time: 1_799_000_000_000}, {First: 16, Last: 63, Time: 1_798_900_000_000}}
+		return m
+	}
+	dir := filepath.Join("testdata", "v3", "rewritten")
+	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
+		storeMetadata(t, file.New(dir), Zstd, want())
+	}
+	golden(t, file.New(dir), want())
+}
+
 func golden(t *testing.T, blobs storage.Blobs, want *Metadata) {
 	t.Helper()
 	m, groups, err := restore(t, blobs)

@@ -211,6 +211,8 @@ type Subtask struct {
 	Deltas []string `json:"increments,omitempty"`
 	// Native is the keyed state in a backend's own format. It is used instead of File.
 	Native *Native `json:"native,omitempty"`
+	// Rewritten is empty unless later checkpoints may refer to the files with keyed state, and in snapshots up to 0e1bc81a.
+	Rewritten []Rewritten `json:"rewritten,omitempty"`
 	Unkeyed
 }
 

@@ -23,6 +23,8 @@ const (
 type Sweep struct {
 	// Lenient selects the collections whose field has the same value of Lenient.
 	Lenient bool
+	// all selects every collection with a TTL instead.
+	all bool
 	// group is relative to the first key group. id is that of the current or the last collection.
 	group int
 	id    uint64
@@ -92,6 +94,18 @@ func (s *Store) Sweep(w *Sweep, n int, now int64, hold entry.Hold) (read, remove
 	return w.read, w.removed
 }
 
+// Expire removes all elements of a key group that have expired at now. No batch may be bound.
+func (s *Store) Expire(group int, now int64, hold entry.Hold) {
+	// A turn reads its rows twice, so they should still be in the block cache.
+	const turn = 1 << 12
+	w := Sweep{all: true, group: group - s.Groups.First}
+	for s.nextOwner(&w) {
+		for w.in != nil {
+			s.sweepRows(&w, turn, now, hold)
+		}
+	}
+}
+
 // nextOwner moves to the next collection of the key group, and reports whether there is one.
 func (s *Store) nextOwner(w *Sweep) (found bool) {
 	s.scan(s.Groups.First+w.group, ownersID, ownerPosition(w.id+1), nil, func(r entry.Row) bool {
@@ -100,7 +114,8 @@ func (s *Store) nextOwner(w *Sweep) (found bool) {
 		w.owner = bytes.Clone(r.Piece)
 		w.next = nil
 		for _, c := range s.collections {
-			if uint64(c.index+1) == r.Seq && c.field.Sweep > 0 && c.field.Lenient == w.Lenient {
+			isSwept := c.field.Sweep > 0 && c.field.Lenient == w.Lenient
+			if uint64(c.index+1) == r.Seq && (isSwept || w.all && c.field.TTL) {
 				w.in = c
 			}
 		}

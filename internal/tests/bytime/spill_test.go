@@ -262,3 +262,33 @@ func TestFullDiskFailsTheSubtask(t *testing.T) {
 		t.Errorf("the files %v remain", files)
 	}
 }
+
+// One record with a later time keeps each file alive.
+func TestExpiredRecordsLeaveTheFiles(t *testing.T) {
+	t.Parallel()
+	const steps, later, period = 150, 1_000_000, 1000
+	add := join(0, time.Second)
+	got, want := newSpilling(t, add, 4<<20), newSubtask(t, add, full)
+	for _, s := range []*subtask{got, want} {
+		for step := range int64(steps) {
+			records := uniqueKeys(step)
+			records[0].At = later
+			s.push(true, records)
+		}
+		s.advance(later / 2)
+	}
+	for _, now := range []int64{1, period, 1 + period} {
+		if n := got.spilledRecords(); n < steps*500/4 {
+			t.Fatalf("the files have only %d records before they are due", n)
+		}
+		check(t, got.op.(operator.Spiller).RewriteFiles(now, period))
+	}
+	if n := got.spilledRecords(); n == 0 || n > steps {
+		t.Errorf("the files have %d records, of which at most %d are live", n, steps)
+	}
+	requireSameSnapshots(t, got.encode(got.freeze()), want.encode(want.freeze()))
+	for _, s := range []*subtask{got, want} {
+		s.push(false, []rec{{Key: "500", At: later}})
+	}
+	requireSameResults(t, got, want)
+}

@@ -103,6 +103,7 @@ func (r *deltaRun[K]) drive(steps int) {
 
 // write starts a snapshot: either a delta against a completed snapshot or a full snapshot.
 func (r *deltaRun[K]) write() {
+	r.rewriteSometimes()
 	f := r.store.Freeze()
 	c := &chain[K]{number: f.Number(), frozen: f,
 		modelSnapshot: &modelSnapshot[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}}

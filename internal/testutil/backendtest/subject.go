@@ -27,6 +27,8 @@ const (
 	groups   = 12
 	lifetime = 50
 	slide    = 10
+	// rewritePeriod is in barriers. A rewrite must change no result.
+	rewritePeriod = 3
 )
 
 // subject is a store with a state of every kind.
@@ -39,6 +41,8 @@ type subject[K comparable] struct {
 	now    *int64
 	pool   *memory.Pool
 	closed bool
+	// barriers counts the calls of rewriteSometimes.
+	barriers int64
 
 	number  state.Value[int64]
 	text    state.Value[string]
@@ -84,6 +88,7 @@ func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *in
 		t.Fatal(err)
 	}
 	s.panes.Bind(s.cur)
+	s.store.Core().ScheduleRewrites(rewritePeriod, 0, nil)
 	h, err := keygroup.NewHasher[K]()
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +96,12 @@ func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *in
 	s.hash = h.Hash
 	t.Cleanup(s.close)
 	return s
+}
+
+// rewriteSometimes precedes a snapshot.
+func (s *subject[K]) rewriteSometimes() {
+	s.barriers++
+	s.check(s.store.Core().Rewrite(s.barriers, s.t.Context().Err))
 }
 
 func (s *subject[K]) close() {

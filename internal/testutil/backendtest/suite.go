@@ -106,6 +106,7 @@ func (r *run[K]) take() *modelSnapshot[K] { return r.takeAs(r.rng.IntN(3) > 0) }
 // takeAs begins a snapshot that is stored as files, or encoded.
 func (r *run[K]) takeAs(files bool) *modelSnapshot[K] {
 	m := &modelSnapshot[K]{model: clone(r.model), wm: r.wm, now: *r.now, done: make(chan struct{})}
+	r.rewriteSometimes()
 	f := r.store.Freeze()
 	store := func() { m.sections, m.err = encode(f) }
 	switch chain := r.store.Chain(); {
