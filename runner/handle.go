@@ -118,11 +118,11 @@ func (h *Handle) Savepoint(ctx context.Context, dir string) (path string, err er
 
 // StopWithSavepoint stops the sources, takes a savepoint as [Handle.Savepoint] does, and waits
 // until the job has ended. Open windows and timers are kept, and the next start resumes from the
-// savepoint. If the savepoint fails, the job is not stopped: it restarts as after any failure.
-// Otherwise the error is the result of [Handle.Wait].
+// savepoint. If dir accepts no files, the job keeps running. If the savepoint fails later, the job
+// restarts as after any failure. Otherwise the error is the result of [Handle.Wait].
 //
-// A job without a checkpoint directory resumes only with [WithRestore]. It keeps running if dir
-// accepts no files, but loses its state if the savepoint fails later.
+// A job without a checkpoint directory resumes only with [WithRestore], and loses its state in
+// that restart.
 func (h *Handle) StopWithSavepoint(ctx context.Context, dir string) (path string, err error) {
 	return h.stopWith(ctx, dir, h.x.engine.StopWithSavepoint)
 }

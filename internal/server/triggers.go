@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -59,7 +60,10 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 	default:
 		return nil, httpErrorf(http.StatusBadRequest, "formatType %q: must be %s or %s", format, rest.Canonical, rest.Native)
 	}
-	var err error
+	err := location.RefuseTilde(dir) // allowedLocation may make the path absolute.
+	if err != nil {
+		return nil, httpErrorf(http.StatusBadRequest, "%v", err)
+	}
 	if o.Dir, err = s.allowedLocation(dir, writeSavepoint); err != nil {
 		return nil, err
 	}

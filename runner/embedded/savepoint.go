@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // ErrNotRunning is returned when a snapshot is requested while no attempt is running.
@@ -70,6 +71,9 @@ func (j *Job) SavepointWith(ctx context.Context, o SavepointOptions) (path strin
 }
 
 func (j *Job) savepoint(ctx context.Context, r coord.Request) (path string, err error) {
+	if err := location.RefuseTilde(r.Path); err != nil {
+		return "", err
+	}
 	if r.Path != "" {
 		if r.Path, err = j.opener.Check(r.Path); err != nil {
 			return "", fmt.Errorf("savepoint to %s: %w", r.Path, err)

@@ -67,6 +67,29 @@ func TestDrain(t *testing.T) {
 	want(t, "of the rest", out.Values(), "a@0=2", "a@10=1", "a@10=1")
 }
 
+func TestUnusableDirectoryLeavesTheJobRunning(t *testing.T) {
+	t.Parallel()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
+	r := launch(t, t.TempDir(), embedded.Options{}, tumbling(out, script(
+		[]jobtest.Item[string]{jobtest.R("a", 1)}, hold(gate), []jobtest.Item[string]{jobtest.R("a", 2)})))
+	r.reach(gate)
+	file := filepath.Join(t.TempDir(), "file")
+	expect.NoError(t, os.WriteFile(file, nil, 0o600))
+	for _, drain := range []bool{false, true} {
+		_, err := r.job.SavepointWith(r.ctx, embedded.SavepointOptions{Dir: filepath.Join(file, "below"), Stop: true, Drain: drain})
+		expect.Error(t, err, "the job keeps running", syscall.ENOTDIR.Error())
+	}
+	_, err := r.job.Savepoint(r.ctx, "~/savepoints")
+	expect.Error(t, err, "write the absolute path")
+	gate.Open()
+	r.end()
+	want(t, "output", out.Values(), "a@0=2")
+	if restarts := r.job.Status().Restarts; restarts != 0 {
+		t.Errorf("%d restarts", restarts)
+	}
+}
+
 // A drain whose savepoint fails has no effect: the windows keep accumulating.
 func TestDrainFails(t *testing.T) {
 	t.Parallel()
@@ -79,11 +102,10 @@ func TestDrainFails(t *testing.T) {
 	r := launch(t, dir, embedded.Options{Restart: checkpoint.FixedDelay{Attempts: 1, Delay: ms}}, build)
 	r.reach(gate)
 	r.checkpoint()
-	file := filepath.Join(dir, "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	_, err := r.job.DrainWithSavepoint(r.ctx, filepath.Join(file, "below"))
+	// The target passes the trial write, but a file is in the place of the savepoint.
+	target := t.TempDir()
+	expect.NoError(t, os.WriteFile(filepath.Join(target, "savepoint-test-2"), nil, 0o600))
+	_, err := r.job.DrainWithSavepoint(r.ctx, target)
 	expect.Error(t, err, "savepoint 2 failed", syscall.ENOTDIR.Error())
 	r.wait(embedded.Restarting)
 	gate.Open()

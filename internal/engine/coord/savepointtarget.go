@@ -21,7 +21,7 @@ func (c *Coordinator) openTarget(ctx context.Context, r *Request) error {
 	}
 	parent, _ := c.cfg.savepointDir(path, 0)
 	blobs, err := c.cfg.OpenDir(parent)
-	if err == nil && r.Stop && c.cfg.off() {
+	if err == nil && r.Stop {
 		err = tryWrite(ctx, blobs)
 	}
 	if err != nil {
@@ -36,8 +36,8 @@ func (c *Coordinator) openTarget(ctx context.Context, r *Request) error {
 	return nil
 }
 
-// tryWrite checks that a storage accepts files. A failed stop ends the attempt, so without checkpoints a mistyped or
-// read-only directory would cost the job its state.
+// tryWrite checks that a storage accepts files. A failed stop ends the attempt, so a mistyped or read-only
+// directory would cost the job a restart, and without checkpoints its state.
 func tryWrite(ctx context.Context, blobs storage.Blobs) error {
 	name := "probe-" + rand.Text()
 	if err := blobs.PutIfAbsent(ctx, name, []byte(name)); err != nil {

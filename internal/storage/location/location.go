@@ -35,6 +35,14 @@ func Normalize(where string) (string, error) {
 	return filepath.Abs(strings.TrimPrefix(where, fileScheme))
 }
 
+// RefuseTilde returns an error if where begins with a tilde, which only a shell replaces by a home directory.
+func RefuseTilde(where string) error {
+	if !strings.HasPrefix(strings.TrimPrefix(where, fileScheme), "~") {
+		return nil
+	}
+	return fmt.Errorf("the directory %q begins with ~, which only a shell expands: write the absolute path", where)
+}
+
 // parse parses a storage URL. It rejects a password, which would appear in logs.
 func parse(where string) (*url.URL, error) {
 	u, err := url.Parse(where) // hdfs:///weir has no host: it refers to the configured default file system.

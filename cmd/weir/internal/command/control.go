@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/host/flink"
+	"github.com/weirstream/weir/internal/storage/location"
 )
 
 const savepointUsage = `Usage: weir savepoint JOB [DIR] [flags]
@@ -128,6 +129,9 @@ func (p *Program) findAmong(ctx context.Context, r *request, operands []string, 
 // directory makes dir absolute for the job's process. A relative path refers to this process's
 // working directory, so it is rejected if the job may run on another machine.
 func (r *request) directory(ctx context.Context, dir string) (string, error) {
+	if err := location.RefuseTilde(dir); err != nil {
+		return "", misuse("%v", err)
+	}
 	if local := flink.LocalPath(dir); r.job.onFlink && (local == "" || strings.HasPrefix(local, "/")) {
 		return flink.Client{Client: r.job.client}.SavepointDir(ctx, r.job.ID, local)
 	}

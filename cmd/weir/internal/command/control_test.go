@@ -173,6 +173,8 @@ func TestR01NoDirectory(t *testing.T) {
 	}
 	r := m.weir("savepoint", "test", filepath.Join(file, "below"), "--output", "json")
 	r.want(t, exitFailed, "savepoint of job test failed: ", syscall.ENOTDIR.Error(), `"class": "error"`, `"status": "COMPLETED"`)
+	m.weir("stop", "test", "--savepoint", filepath.Join(file, "below")).want(t, exitFailed, "the job keeps running")
+	m.weir("stop", "test", "--savepoint=~/sp").want(t, exitUsage, "write the absolute path")
 	if s := l.job.Status().State; s != "running" {
 		t.Errorf("the job is %s", s)
 	}
