@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/observe"
@@ -283,8 +284,8 @@ func (r *reporter) noteBalance() {
 	}
 }
 
-// needsExplanation reports whether an operator has a reason, or is a sink that has received nothing, or a join
-// without a pair.
+// needsExplanation reports whether an operator has a notable reason, or is a sink that has received nothing, or a
+// join without a pair.
 func needsExplanation(o rest.OperatorReport) bool {
 	b := o.Outcomes
 	if b == nil {
@@ -292,7 +293,12 @@ func needsExplanation(o rest.OperatorReport) bool {
 	}
 	emptySink := o.Role == string(graph.Sink) && b.RecordsIn == 0
 	withoutPairs := b.Pairs != nil && *b.Pairs == 0
-	return len(b.Reasons) > 0 || emptySink || withoutPairs
+	return slices.ContainsFunc(b.Reasons, isNotable) || emptySink || withoutPairs
+}
+
+// isNotable is false for the reasons that are the whole purpose of their operator, and that most jobs therefore have.
+func isNotable(r rest.ReasonCount) bool {
+	return r.Reason != health.Filtered.Describe().Name && r.Reason != health.OtherTable.Describe().Name
 }
 
 // progressLine is one object of the JSON progress output. Fields may be added, but never changed or

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/function"
@@ -48,12 +49,12 @@ func Filter[T any](s Stream[T], keep func(T) bool, opts ...Option) Stream[T] {
 // TryFilter is Filter with a function that can fail. An error fails the attempt, unless FailuresTo
 // diverts the record.
 func TryFilter[T any](s Stream[T], keep func(T) (bool, error), opts ...Option) Stream[T] {
-	try := func(v T, emit func(T)) error {
+	try := func(v T, emit func(T)) (bool, error) {
 		kept, err := keep(v)
 		if kept && err == nil {
 			emit(v)
 		}
-		return err
+		return kept, err
 	}
-	return Stream[T](transform(s.input(), "filter", keep != nil, opts, function.TryFlatMap(try)))
+	return Stream[T](transform(s.input(), "filter", keep != nil, opts, function.Select(health.Filtered, try)))
 }

@@ -32,7 +32,7 @@ func (c *core) balance() string {
 	for _, n := range c.graph.Nodes {
 		// The failure already shows what the sinks of the harness have received.
 		if isOutput := n.Role == graph.Sink && strings.HasPrefix(n.ID, "test-"); !isOutput {
-			balance := flows.Balance(n.ID, reasons[n.ID])
+			balance := flows.Balance(n, reasons[n.ID])
 			operators = append(operators, rest.OperatorReport{Name: n.Label(), Role: string(n.Role), Outcomes: balance})
 		}
 	}

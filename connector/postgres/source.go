@@ -5,7 +5,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/function"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
@@ -45,17 +48,28 @@ func Open(j *stream.Job, id string, opts ...Option) *Database {
 // an underscore replaces each character that an id cannot have.
 func Table[K comparable, V any](db *Database, name string, opts ...stream.Option) tables.Table[K, V] {
 	index := logical.AddTable[K, V](db.source, name)
-	var parts callParts
-	edits := stream.FlatMap(db.records, func(r logical.Record, emit func(tables.Edit[K, V])) {
-		if r.Table == index {
-			emit(*r.Edit.(*tables.Edit[K, V]))
+	selection := db.beginSelection(name)
+	selection.Body = function.Select(health.OtherTable, func(r logical.Record, emit func(tables.Edit[K, V])) (bool, error) {
+		if r.Table != index {
+			return false, nil
 		}
-	}, stream.Named(name), parts.option())
+		emit(*r.Edit.(*tables.Edit[K, V]))
+		return true, nil
+	})
+	edits := stream.Stream[tables.Edit[K, V]](selection.Add())
+	parts := callParts{selection}
 	patches := streamOption(db.source.Tables[index].Patches())
 	reloadable := streamOption(db.source.Tables[index].Reloadable())
 	t := tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), append(slices.Clip(opts), parts.option(), patches, reloadable)...)
 	parts.join()
 	return t
+}
+
+// beginSelection begins the operator that selects the records of one table.
+func (db *Database) beginSelection(name string) *declare.Call {
+	c := declare.Begin("", "flatmap", nil, declare.Input{Stream: declare.Stream(db.records), Records: erased.Of[logical.Record]()})
+	c.Name = name
+	return c
 }
 
 // callParts collects operators that are added by separate calls, and that the user sees as one.

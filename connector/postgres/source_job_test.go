@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/setaside"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -47,9 +48,10 @@ type follower struct {
 	// badRecords is the folder for the bad records of the source and of the table more, or empty.
 	badRecords string
 	// extend adds to the job. It may be nil.
-	extend func(*Database)
-	view   *tables.View[int, item]
-	job    *embedded.Job
+	extend   func(*Database)
+	view     *tables.View[int, item]
+	job      *embedded.Job
+	recorder *observe.Recorder
 	// err is valid once ended is closed.
 	ended  chan struct{}
 	err    error
@@ -98,7 +100,8 @@ func (f *follower) start() *follower {
 		}
 	})
 	ctx, cancel := context.WithTimeout(jobcontext.With(f.t.Context(), func(v *jobcontext.Values) { v.Postgres, v.Memory = f.settings, f.memory }), 3*time.Minute)
-	f.cancel = cancel
+	f.cancel, f.recorder = cancel, observe.NewRecorder(time.Now)
+	ctx = observe.NewContext(ctx, f.recorder)
 	if f.dry {
 		ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true })
 	}

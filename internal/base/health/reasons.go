@@ -31,6 +31,8 @@ const (
 	HeldBack
 	UnknownType
 	Conflict
+	Filtered
+	OtherTable
 
 	// Reasons is the number of reasons, so that "range Reasons" visits all of them.
 	Reasons
@@ -85,7 +87,9 @@ const skippedMessage = "records were skipped"
 var descriptions = [Reasons]Description{
 	Late: {
 		Name: "late", Class: Lost, Total: LateTotal, Text: "dropped as late", Message: "late records were dropped",
-		Advice: "The warning in the log names the cause and its remedy. A side output keeps late records.",
+		Advice: "The watermark had passed these records. If they are out of order, raise the bound of the watermark " +
+			"strategy. If their split was idle, raise the timeout of Idle. If a shuffle has mixed them, assign event " +
+			"time at the source. The warning in the log names which cause applies. stream.LateTo keeps late records.",
 	},
 	Skipped: {
 		Name: "skipped", Class: Lost, Total: SkippedTotal, Text: "skipped by the connector", Message: skippedMessage,
@@ -197,6 +201,14 @@ var descriptions = [Reasons]Description{
 	Conflict: {
 		Name: "conflict", Class: Intended, Text: "ignored in a conflict",
 		Advice: "The table already has a row with the key.",
+	},
+	Filtered: {
+		Name: "filtered", Class: Intended, Text: "filtered out",
+		Advice: "The function of the filter has returned false.",
+	},
+	OtherTable: {
+		Name: "other-table", Class: Intended, Text: "for other tables",
+		Advice: "Each table receives all records of its database, and keeps its own.",
 	},
 }
 

@@ -78,14 +78,19 @@ func NodesOf(p *graph.Plan) (nodes []*graph.Node) {
 
 // Balance returns the document for an operator, given the counts of its reasons. It returns nil if the operator has
 // never run.
-func (f Flows) Balance(operator string, counts health.Counts) *rest.Balance {
-	flow, ran := f[operator]
+func (f Flows) Balance(n *graph.Node, counts health.Counts) *rest.Balance {
+	flow, ran := f[n.ID]
 	if !ran {
 		return nil
 	}
+	return flow.balance(counts, explain(n))
+}
+
+func (flow Flow) balance(counts health.Counts, explanation string) *rest.Balance {
 	return &rest.Balance{
 		RecordsIn: flow.In[0] + flow.In[1], SecondIn: flow.In[1], RecordsOut: flow.Out, Pairs: flow.Pairs,
 		Watermark: finite(flow.Watermark), AwaitsWatermark: flow.Watermark <= math.MinInt64/2, Reasons: reasonsOf(counts),
+		Explanation: explanation,
 	}
 }
 
@@ -125,5 +130,5 @@ func (s State) callBalance(c *graph.Call) *rest.Balance {
 			}
 		}
 	}
-	return Flows{c.ID: whole}.Balance(c.ID, counts)
+	return whole.balance(counts, explainCall(c))
 }

@@ -23,16 +23,24 @@ func ByCall(r *rest.Report) []rest.OperatorReport {
 	return calls
 }
 
-// BalanceLines returns a line for each operator that has a balance. The lines are aligned, and escaped for a terminal.
+// BalanceLines returns a line for each operator that has a balance, and a second line with its explanation if the
+// numbers do not add up. The lines are aligned, and escaped for a terminal.
 func BalanceLines(operators []rest.OperatorReport) (lines []string) {
 	width := 0
 	for _, o := range operators {
 		width = max(width, utf8.RuneCountInString(printable.Line(o.Name)))
 	}
+	add := func(name, text string) {
+		lines = append(lines, fmt.Sprintf("%-*s  %s", width, printable.Line(name), printable.Line(text)))
+	}
 	for _, o := range operators {
-		if o.Outcomes != nil {
-			name, balance := printable.Line(o.Name), printable.Line(describeBalance(o))
-			lines = append(lines, fmt.Sprintf("%-*s  %s", width, name, balance))
+		b := o.Outcomes
+		if b == nil {
+			continue
+		}
+		add(o.Name, describeBalance(o))
+		if b.Explanation != "" && !addsUp(b) {
+			add("", b.Explanation)
 		}
 	}
 	return lines

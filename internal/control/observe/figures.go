@@ -54,7 +54,7 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 		doc.Stages = append(doc.Stages, i.stage(st))
 		for _, n := range st.Nodes {
 			o := i.operator(st, n)
-			o.Outcomes = s.Flows.Balance(n.ID, s.Reasons[n.ID])
+			o.Outcomes = s.Flows.Balance(n, s.Reasons[n.ID])
 			o.Metrics = functionMetrics(s.Metrics[n.ID])
 			if size, ok := r.stateBytes[n.ID]; ok && n.Stateful {
 				o.StateBytes, doc.Totals.StateBytes = &size, sum(doc.Totals.StateBytes, size)

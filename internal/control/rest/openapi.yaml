@@ -306,6 +306,7 @@ paths:
       operationId: getSnapshots
       tags: [weir]
       summary: Checkpoints and savepoints with the phases of each stage
+      description: A job that ends within 5 s of a request waits for the rest of that time for one more, so that a client that polls sees the last snapshot.
       responses:
         "200": {description: The snapshots., content: {application/json: {schema: {$ref: "#/components/schemas/Snapshots"}}}}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -1032,6 +1033,7 @@ components:
         role: {type: string, enum: [source, operator, sink]}
         readable-states: {type: array, items: {type: string}, description: The states that `/weir/state` can read.}
         served: {type: boolean, description: "True for a served table, whose rows `/weir/state/{operator}/rows` lists."}
+        key-fields: {type: array, items: {type: string}, description: "The fields of a served table's key, if that is a struct. Only such a table accepts a prefix."}
         stage: {type: string, description: The id of the operator's stage.}
         site: {type: string, description: "The location in the job's program, such as `job.go:12`."}
         records-in: {type: integer, format: int64}
@@ -1058,6 +1060,7 @@ components:
         records-out: {type: integer, format: int64, description: "Records of the main output, or those that a sink has passed to its writer."}
         pairs: {type: integer, format: int64, description: The pairs that a join of streams has found. Absent for other operators.}
         reasons: {type: array, items: {$ref: "#/components/schemas/ReasonCount"}, description: The reasons above zero.}
+        explanation: {type: string, description: Why the records in and out can differ by more than the reasons. Absent for a source.}
         watermark: {type: integer, format: int64, description: "The lowest watermark. Absent before the first watermark, and once event time has ended."}
         awaits-watermark: {type: boolean, description: True before the first watermark.}
     ReasonCount:
@@ -1119,6 +1122,7 @@ components:
         rows: {type: integer, format: int64, description: "The number of rows of the call's table. Absent if the call counts no rows, and until all operators are open."}
         readable-states: {type: array, items: {type: string}, description: Absent. See the operators.}
         served: {type: boolean, description: Absent. See the operators.}
+        key-fields: {type: array, items: {type: string}, description: Absent. See the operators.}
         stage: {type: string, description: The stage of the operator that emits the results.}
         site: {type: string, description: "The location in the job's program, such as `job.go:12`."}
         records-in: {type: integer, format: int64, description: Records from other calls.}

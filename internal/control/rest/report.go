@@ -144,6 +144,8 @@ type OperatorReport struct {
 	ReadableStates []string `json:"readable-states,omitempty"`
 	// Served is true for a served table, whose rows /weir/state can list.
 	Served bool `json:"served,omitempty"`
+	// KeyFields names the fields of a served table's key, if that is a struct. Only such a table accepts a prefix.
+	KeyFields []string `json:"key-fields,omitempty"`
 	// MemoryBytes is the memory that the operator's keyed state uses.
 	MemoryBytes *int64 `json:"memory-bytes,omitempty"`
 	// StateBytes is the stored size of the operator's state in the last completed checkpoint.
@@ -164,6 +166,8 @@ type Balance struct {
 	Pairs *int64 `json:"pairs,omitempty"`
 	// Reasons has the reasons above zero.
 	Reasons []ReasonCount `json:"reasons,omitempty"`
+	// Explanation is why RecordsIn and RecordsOut can differ by more than the reasons. It is empty for a source.
+	Explanation string `json:"explanation,omitempty"`
 	// Watermark is nil if AwaitsWatermark is true, and once event time has ended.
 	Watermark       *int64 `json:"watermark,omitempty"`
 	AwaitsWatermark bool   `json:"awaits-watermark,omitempty"`

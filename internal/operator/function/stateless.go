@@ -1,6 +1,7 @@
 package function
 
 import (
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -73,6 +74,58 @@ func TryFlatMap[A, B any](f func(A, func(B)) error) operator.Stateless {
 			})
 		}
 	}}
+}
+
+// Select returns an operator that emits one result for a record or none. f reports whether it has emitted a result.
+// The other records have the reason in the operator's balance.
+//
+//go:noinline
+func Select[A, B any](reason health.Reason, f func(A, func(B)) (bool, error)) operator.Stateless {
+	return operator.Stateless{Out: erased.Of[B](), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		at := &new(currentTime).millis
+		emit := stage.EmitAt[B](o.Main, at)
+		rejected := &rejections{op: o, reason: reason}
+		return func(b *stage.Rows) error {
+			in := stage.Vals[A](b)
+			return rejected.eachRecord(b, func(i int) (bool, error) {
+				*at = b.Times[i]
+				return f(in[i], emit)
+			})
+		}
+	}}
+}
+
+// rejections counts the records that a subtask does not select, once for each batch.
+type rejections struct {
+	op     *operator.Base
+	reason health.Reason
+	// tally is nil until the first record, because the operator gets its context after its loop is created.
+	tally *stage.Tally
+}
+
+func (r *rejections) add(n int) {
+	if n == 0 {
+		return
+	}
+	if r.tally == nil {
+		r.tally = r.op.Context.Tally(r.reason)
+	}
+	r.tally.Add(int64(n), nil)
+}
+
+// eachRecord is operator.Base.EachRecord for a call that reports whether it has selected its record. A record on which
+// the call fails has another reason.
+func (r *rejections) eachRecord(b *stage.Rows, call func(i int) (bool, error)) error {
+	rejected := 0
+	err := r.op.EachRecord(b, func(i int) error {
+		selected, err := call(i)
+		if !selected && err == nil {
+			rejected++
+		}
+		return err
+	})
+	r.add(rejected)
+	return err
 }
 
 // currentTime is the event time of a subtask's current record.
@@ -168,27 +221,29 @@ type filter struct {
 
 func (f filter) operator(records *erased.Type) operator.Stateless {
 	return operator.Stateless{Out: records, NewLoop: func(o *operator.Base) func(*stage.Rows) error {
-		return (&filterLoop{filter: f, op: o}).receive
+		return (&filterLoop{filter: f, op: o, rejected: rejections{op: o, reason: health.Filtered}}).receive
 	}}
 }
 
 // filterLoop is a Filter in one subtask.
 type filterLoop struct {
 	filter
-	op    *operator.Base
-	vals  erased.Slice
-	times []int64
-	kept  stage.Selection
+	op       *operator.Base
+	vals     erased.Slice
+	times    []int64
+	kept     stage.Selection
+	rejected rejections
 }
 
 func (l *filterLoop) receive(b *stage.Rows) error {
 	o := l.op
 	if o.Context.Diverts() {
-		return o.EachRecord(b, func(i int) error {
-			if l.keeps(b.Val(i)) {
+		return l.rejected.eachRecord(b, func(i int) (bool, error) {
+			kept := l.keeps(b.Val(i))
+			if kept {
 				o.Main.Emit(b.Val(i), b.Times[i])
 			}
-			return nil
+			return kept, nil
 		})
 	}
 	o.CountIn(b.Len())
@@ -198,6 +253,7 @@ func (l *filterLoop) receive(b *stage.Rows) error {
 	o.EnterUserCode()
 	n := l.choose(b, l.kept.Indexes, &o.Context.Current.Index)
 	o.LeaveUserCode()
+	l.rejected.add(b.Len() - n)
 	if l.vals.Cap < n { // A filter that keeps few records needs little memory.
 		room := min(2*n, len(l.kept.Indexes))
 		l.vals, l.times = b.Layout.Records.Make(room), make([]int64, room)

@@ -86,6 +86,9 @@ var cases = map[health.Reason]reasonCase{
 	health.Duplicate: {want: 19, add: func(in events, id string) {
 		discard(stream.Dedupe(byKey(in), id, time.Hour), id+"-out")
 	}},
+	health.Filtered: {want: 4, add: func(in events, id string) {
+		discard(stream.Filter(in, func(e event) bool { return e.At != 1 && (e.At < 15 || e.At == 18) }, stream.ID(id)), id+"-out")
+	}},
 	health.TimedOut: {want: 16, add: func(in events, id string) { match(in, id, time.Second) }},
 	health.Shed: {want: 16, add: func(in events, id string) {
 		match(in, id, time.Hour, stream.MaxPartialMatches(1), stream.ShedTo(shedTag))
@@ -113,11 +116,12 @@ var cases = map[health.Reason]reasonCase{
 	// A harness has no --publish-from.
 	health.HeldBack:            {want: 20, add: discard, inHarness: imitated(health.HeldBack).add},
 	health.HeldBackAfterWarmUp: {want: 20, add: discard, inHarness: imitated(health.HeldBackAfterWarmUp).add},
-	// These need a configured directory, a restore after a drain, and a committer. The tests of those features cause
-	// them.
+	// These need a configured directory, a restore after a drain, a committer, and a database. The tests of those
+	// features cause them.
 	health.SetAside:    imitated(health.SetAside),
 	health.Reopening:   imitated(health.Reopening),
 	health.AfterMarker: imitated(health.AfterMarker),
+	health.OtherTable:  imitated(health.OtherTable),
 }
 
 func inSink(report func(connector.SinkContext)) reasonCase {

@@ -147,6 +147,9 @@ func TestShortJobReportsAJoinWithoutPairsOnBothHosts(t *testing.T) {
 func TestFindingNamesTheOperatorAtWhichTheStreamEnds(t *testing.T) {
 	for want, add := range map[string]func(in events) events{
 		"`op`, which has received N records and has emitted none": func(in events) events {
+			return stream.FlatMap(in, func(event, func(event)) {}, stream.ID("op"))
+		},
+		"`op`, which has received N records, with N filtered out": func(in events) events {
 			return stream.Filter(in, never, stream.ID("op"))
 		},
 		"`op`, which has received N records and is at the watermark": func(in events) events {
