@@ -18,8 +18,13 @@ func (s *Server) report(*http.Request) (any, error) {
 	doc.SavepointDir, doc.Inspection = s.Checkpoints.SavepointDir, true
 	doc.FailedRecord = s.failedRecord(doc.LastCheckpoint)
 	for i, o := range doc.Operators {
-		if target, err := liveread.Find(s.Job.Plan(), o.ID); err == nil {
-			doc.Operators[i].ReadableStates, doc.Operators[i].Served = target.States(), target.Keys() != nil
+		target, err := liveread.Find(s.Job.Plan(), o.ID)
+		if err != nil {
+			continue
+		}
+		doc.Operators[i].ReadableStates = target.States()
+		if keys := target.Keys(); keys != nil {
+			doc.Operators[i].Served, doc.Operators[i].KeyFields = true, keys.FieldNames()
 		}
 	}
 	return doc, nil
@@ -42,4 +47,7 @@ func sinceParameter(r *http.Request) (since int64, err error) {
 	return since, nil
 }
 
-func (s *Server) snapshots(*http.Request) (any, error) { return s.Recorder.Snapshots(), nil }
+func (s *Server) snapshots(*http.Request) (any, error) {
+	s.snapshotPolls.note()
+	return s.Recorder.Snapshots(), nil
+}

@@ -73,8 +73,9 @@ type Config struct {
 // Server serves the REST API of one job. It is safe for concurrent use.
 type Server struct {
 	Config
-	id  string
-	ops *operations
+	id            string
+	ops           *operations
+	snapshotPolls polls
 	// inspections ends the samples and profiles in progress.
 	inspections    context.Context
 	endInspections context.CancelFunc
@@ -112,9 +113,11 @@ func (s *Server) ID() string { return s.id }
 
 // Linger blocks until every operation has ended and a client has fetched its result, or until ctx
 // ends. Call it after the job has ended and before the HTTP server shuts down. Samples and profiles
-// in progress end at once, with their results so far.
+// in progress end at once, with their results so far. A client that polls the snapshots gets them
+// once more, so that it sees how the last one has ended.
 func (s *Server) Linger(ctx context.Context) {
 	s.endInspections()
+	s.snapshotPolls.awaitNext(ctx)
 	s.ops.linger(ctx)
 }
 

@@ -149,7 +149,7 @@ func (f *facts) phase() rest.Finding {
 		x.Summary = "Failed: " + firstLine(f.state.Failure)
 		x.Advice = "The job does not restart. The log and the dashboard's view Attempts have the whole error."
 	case Finished:
-		x.Summary = "Finished: the job has processed all its input"
+		x.Summary = "Finished: the input has ended, or the job was drained"
 	case Suspended:
 		x.Summary = "Stopped: the same command resumes the job"
 	case Canceled:

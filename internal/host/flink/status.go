@@ -128,7 +128,11 @@ func (c Client) currentAttempt(ctx context.Context, id string, job jobDetails, f
 func (j jobDetails) describe(phase observe.Phase, failure string) observe.Summary {
 	r := observe.NewRecorder(func() time.Time { return time.UnixMilli(j.Now) })
 	r.Attach(func() observe.State { return observe.State{Phase: phase, Failure: failure, Plan: &graph.Plan{}} })
-	return r.Summary()
+	s := r.Summary()
+	if phase == observe.Finished { // Flink has no state for a job that was stopped.
+		s.Report.Health.Summary = "Finished: the input has ended, or the job was stopped"
+	}
+	return s
 }
 
 // published returns the summary in Flink's metrics, or the zero value. It waits briefly for a summary

@@ -90,9 +90,24 @@ func (s *Sortable) ParsePrefix(text string) ([]byte, error) {
 	return sortableHead(head, encoded), nil
 }
 
+func (s *Sortable) hasFields() bool { return s.typ.Kind() == reflect.Struct && !typewalk.IsTime(s.typ) }
+
+// FieldNames returns the fields of the key in the order of a prefix. It returns nil if the key allows no prefix.
+func (s *Sortable) FieldNames() (names []string) {
+	if !s.hasFields() {
+		return nil
+	}
+	for f := range s.typ.Fields() {
+		if f.Name != "_" {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // head returns a struct type with the types of the first fields of the key.
 func (s *Sortable) head(n int) (reflect.Type, error) {
-	if s.typ.Kind() != reflect.Struct || typewalk.IsTime(s.typ) {
+	if !s.hasFields() {
 		return nil, fmt.Errorf("a prefix needs a struct as the key, but the key has the type %v; give the bounds of a range instead", s.typ)
 	}
 	var fields []reflect.StructField

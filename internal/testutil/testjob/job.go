@@ -64,6 +64,9 @@ func (j job) build(s *stream.Job) {
 	if j.scenario == "tables" {
 		reports(clicks)
 	}
+	if j.scenario == "keys" {
+		servedTables(clicks)
+	}
 	if j.scenario == "many-stages" {
 		manyStages(enriched)
 	}
@@ -116,6 +119,21 @@ func reports(clicks stream.Stream[click]) {
 		counts := table.GroupBy(visits, fmt.Sprint("by-status-", i), func(c click) int { return c.Status }, agg.Count[click]())
 		table.Serve(counts, fmt.Sprint("report-", i), nil)
 	}
+}
+
+// servedTables adds three served tables, whose keys are numbers, structs and long strings.
+func servedTables(clicks stream.Stream[click]) {
+	type visit struct {
+		Page   string
+		Status int
+	}
+	serve(clicks, "statuses", func(c click) int { return c.Status })
+	serve(clicks, "visits", func(c click) visit { return visit{c.Page, c.Status} })
+	serve(clicks, "addresses", func(c click) string { return strings.Repeat(c.Page, 20) })
+}
+
+func serve[K comparable](clicks stream.Stream[click], id string, key func(click) K) {
+	table.Serve(table.Latest(stream.KeyBy(clicks, key), "latest-"+id), id, nil)
 }
 
 // archive adds nine operators. Their sink takes 50 records per second in each subtask.

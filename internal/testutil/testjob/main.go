@@ -8,6 +8,8 @@
 //	silent-partition  partition 2 receives only one record
 //	failing           the operator enrich fails on every record
 //	tables            the job has tables too, and the first part of the join visits fails on some rows
+//	keys              the job also serves tables with three types of keys
+//	late              some clicks are a minute late
 //	many-stages       the job has 32 stages, in a long chain and in many branches
 //	chain             the job is one chain of 12 operators
 //	hundred           the job has 100 operators, most of them in six long branches
@@ -79,6 +81,9 @@ func produce(ctx context.Context, client *kgo.Client, scenario string) error {
 			}
 			if scenario == "hot-key" && n%10 != 0 {
 				c.User = "crawler"
+			}
+			if scenario == "late" && n%25 == 0 {
+				c.Time -= time.Minute.Milliseconds()
 			}
 			partition := int32(n % partitions)
 			if scenario == "silent-partition" && partition == 2 && n > partitions {

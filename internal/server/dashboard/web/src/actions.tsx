@@ -7,8 +7,10 @@ export interface Notice {
   level: Level;
   text: string;
   path?: string;
-  /** The id of the job that the operation has stopped. */
-  stopped?: string;
+  /** The id of the job to which the operation was sent. Each process has its own. */
+  job: string;
+  /** True if the operation has stopped the job. */
+  stopped?: boolean;
 }
 
 export function NoticeBar({ notice, dismiss }: { notice?: Notice; dismiss: () => void }) {
@@ -29,13 +31,16 @@ export function NoticeBar({ notice, dismiss }: { notice?: Notice; dismiss: () =>
   );
 }
 
-export function Actions({ report, enabled, notify }: { report: Report; enabled: boolean; notify: (notice: Notice) => void }) {
+type Success = Omit<Notice, "level" | "job">;
+
+export function Actions({ report, enabled, show }: { report: Report; enabled: boolean; show: (notice: Notice) => void }) {
+  const notify = (notice: Omit<Notice, "job">) => show({ ...notice, job: report.jid });
   const [dialog, setDialog] = useState<"savepoint" | "stop">();
   const [busy, setBusy] = useState(false);
   const [typed, setTyped] = useState<string>();
   const directory = typed ?? report["savepoint-directory"];
 
-  async function run(noun: string, progress: string, operation: Promise<Outcome>, done: (o: Outcome) => Omit<Notice, "level">) {
+  async function run(noun: string, progress: string, operation: Promise<Outcome>, done: (o: Outcome) => Success) {
     setBusy(true);
     notify({ level: "info", text: progress });
     try {
@@ -66,7 +71,7 @@ export function Actions({ report, enabled, notify }: { report: Report; enabled: 
     run("stop", "Stopping the job…", stopJob(report.jid, directory.trim(), drain), (o) => ({
       text: "The job has stopped. Its savepoint:",
       path: o.location,
-      stopped: report.jid,
+      stopped: true,
     }));
 
   const disabled = !enabled || busy;

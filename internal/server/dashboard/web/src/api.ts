@@ -59,7 +59,11 @@ client.use({
 const within = (wait = 0) => ({ signal: AbortSignal.timeout(timeout + wait) });
 
 async function answer<T>(request: Promise<{ data?: T; error?: unknown; response: Response }>): Promise<T> {
-  const { data, error, response } = await request;
+  const { data, error, response } = await request.catch((cause) => {
+    // Each browser has its own words for a lost connection and for a timeout, and none of them names the job.
+    const unanswered = cause instanceof TypeError || cause instanceof DOMException;
+    throw unanswered ? new Error("The job does not answer.", { cause }) : cause;
+  });
   if (response.ok && data !== undefined) return data;
   const listed = typeof error === "object" && error && "errors" in error && Array.isArray(error.errors) ? error.errors : [];
   throw new HttpError(response.status, listed.join("\n") || `HTTP ${response.status} ${response.statusText}`);

@@ -40,9 +40,9 @@ export function App() {
 
   const report = unauthorized ? undefined : status.data;
   const live = status.failures < goneAfterFailures;
-  const stopped = notice?.stopped !== undefined && notice.stopped === report?.jid;
-  const replaced = notice?.stopped !== undefined && report !== undefined && !stopped;
-  const health = live ? report?.health : goneFinding(status, stopped);
+  const current = live && !status.overdue;
+  const ownNotice = notice?.job === report?.jid ? notice : undefined;
+  const health = current ? report?.health : live ? overdueFinding(status) : goneFinding(status, ownNotice?.stopped === true);
   const title = [health?.summary.split(":")[0], report?.name, "Weir"].filter(Boolean).join(" · ");
   useEffect(() => {
     document.title = title;
@@ -50,18 +50,25 @@ export function App() {
 
   return (
     <>
-      <Header report={report} live={live}>
-        {report && <Actions report={report} enabled={live && report.state === "RUNNING"} notify={setNotice} />}
+      <Header report={report} live={current}>
+        {report && <Actions report={report} enabled={live && report.state === "RUNNING"} show={setNotice} />}
       </Header>
       <main>
         {unauthorized && <TokenForm submitted={() => setLogins(logins + 1)} />}
         {!unauthorized && !health && <Empty>Connecting…</Empty>}
-        {!unauthorized && health && <Health health={health} findings={live && report ? report.findings : []} />}
-        <NoticeBar notice={replaced ? undefined : notice} dismiss={() => setNotice(undefined)} />
-        {report && <Job key={report.jid} report={report} live={live} />}
+        {!unauthorized && health && <Health health={health} findings={current && report ? report.findings : []} />}
+        <NoticeBar notice={ownNotice} dismiss={() => setNotice(undefined)} />
+        {report && <Job key={report.jid} report={report} live={live} current={current} />}
       </main>
     </>
   );
+}
+
+/** Describes a job whose answer is overdue. */
+function overdueFinding({ received }: Polled<Report>): Finding {
+  const figures = received ? `the figures below are ${format.age(Date.now() - received)} old` : "the job has sent no figures yet";
+  const advice = "The job's process may be frozen or overloaded, or the network may be slow. This page keeps asking.";
+  return { level: "warning", rule: "overdue", summary: `No answer: ${figures}`, advice };
 }
 
 /** Describes a job whose server does not answer. stopped is true if this page has stopped it. */
@@ -91,7 +98,7 @@ function Header({ report, live, children }: { report?: Report; live: boolean; ch
       <h1>{report?.name ?? "Weir"}</h1>
       {report && (
         <Badge level={live ? (stateLevels[report.state] ?? "info") : undefined}>
-          {live ? report.state.toLowerCase() : "offline"}
+          {live ? report.state.toLowerCase() : "no answer"}
         </Badge>
       )}
       {report && live && report.started > 0 && (
@@ -113,8 +120,11 @@ function Header({ report, live, children }: { report?: Report; live: boolean; ch
   );
 }
 
-/** Shows one process of the job. It polls only for the open view, and keeps the data of the others. */
-function Job({ report, live }: { report: Report; live: boolean }) {
+/**
+ * Shows one process of the job. It polls only for the open view, and keeps the data of the others. live is false once
+ * the job is gone, and current already when its answer is overdue.
+ */
+function Job({ report, live, current }: { report: Report; live: boolean; current: boolean }) {
   const route = useRoute();
   const view = route.view && Object.hasOwn(views, route.view) ? route.view : "graph";
   const charted = view === "charts" || view === "state" || (view === "graph" && !route.edge);
@@ -122,7 +132,7 @@ function Job({ report, live }: { report: Report; live: boolean }) {
   const snapshots = usePoll("", live && view === "checkpoints", getSnapshots);
   const attempts = usePoll("", live && view === "attempts", getAttempts);
   return (
-    <div class={live ? "job" : "job stale"}>
+    <div class={current ? "job" : "job stale"}>
       <Totals report={report} />
       <nav aria-label="Views">
         {Object.entries(views).map(([id, label]) => (
@@ -138,10 +148,10 @@ function Job({ report, live }: { report: Report; live: boolean }) {
         </Loaded>
       )}
       {view === "splits" && <Splits report={report} />}
-      {view === "state" && <State report={report} timeline={timeline.data} />}
+      {view === "state" && <State report={report} timeline={timeline.data} live={live} />}
       {view === "checkpoints" && (
         <Loaded polled={snapshots} live={live}>
-          {(data) => <Checkpoints report={report} snapshots={data.snapshots} />}
+          {(data) => <Checkpoints report={report} snapshots={data.snapshots} live={live} />}
         </Loaded>
       )}
       {view === "attempts" && (

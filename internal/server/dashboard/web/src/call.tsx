@@ -51,7 +51,7 @@ export function Figures({ call: c }: { call: Call }) {
   );
 }
 
-/** Lists what has become of the records since the start, with the advice for each reason. */
+/** Lists what has become of the records since the start, with the advice for each reason and the explanation of the rest. */
 export function Balance({ call: c }: { call: Call }) {
   const b = c.outcomes;
   if (!b) return null;
@@ -81,6 +81,7 @@ export function Balance({ call: c }: { call: Call }) {
   return (
     <div class="balance">
       <Table columns={["Since the start", ">Records"]} rows={rows} />
+      {b.explanation && <p class="note explanation">{b.explanation}</p>}
     </div>
   );
 }

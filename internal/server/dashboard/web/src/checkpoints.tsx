@@ -5,18 +5,23 @@ import { Badge, Bar, Card, Empty, Figure, Legend, type Level, nameOf, Problem, T
 
 const levels: Record<string, Level> = { completed: "ok", failed: "error" };
 const titleOf = (s: Snapshot) => `${s.savepoint ? "Savepoint" : "Checkpoint"} ${s.id}`;
+/** The number alone is ambiguous, because an attempt can reuse that of a snapshot that failed before it. */
+const keyOf = (s: Snapshot) => `${s.id} ${s.triggered}`;
+
+/** A snapshot that was in progress at the last answer of a job that is gone has an unknown result. */
+const stateOf = (s: Snapshot, live: boolean) => (s.state === "in progress" && !live ? "result unknown" : s.state);
 
 function kindOf(s: Snapshot) {
   if (s.state !== "completed") return s.state === "failed" ? "failed" : "pending";
   return s.savepoint ? "savepoint" : "completed";
 }
 
-export function Checkpoints({ report, snapshots }: { report: Report; snapshots: Snapshot[] }) {
+export function Checkpoints({ report, snapshots, live }: { report: Report; snapshots: Snapshot[]; live: boolean }) {
   const [chosen, choose] = useState<Snapshot>();
   const interval = report["checkpoint-interval"];
   const schedule = interval > 0 ? `A checkpoint every ${format.duration(interval)}.` : "Periodic checkpoints are off.";
   // A selected snapshot remains after it has left the list.
-  const shown = chosen ? (snapshots.find((s) => s.id === chosen.id) ?? chosen) : snapshots[0];
+  const shown = chosen ? (snapshots.find((s) => keyOf(s) === keyOf(chosen)) ?? chosen) : snapshots[0];
   if (!shown) return <Empty>This process has taken no checkpoint yet. {schedule}</Empty>;
   const longest = Math.max(...snapshots.map((s) => s.duration), 1);
   const failed = snapshots.filter((s) => s.state === "failed");
@@ -32,11 +37,11 @@ export function Checkpoints({ report, snapshots }: { report: Report; snapshots: 
         <div class="snapshots">
           {snapshots.map((s) => (
             <button
-              key={s.id}
+              key={keyOf(s)}
               type="button"
-              aria-pressed={s.id === shown.id}
-              aria-label={`${titleOf(s)}, ${s.state}`}
-              title={`${titleOf(s)}, ${s.state}, ${format.duration(s.duration)}`}
+              aria-pressed={keyOf(s) === keyOf(shown)}
+              aria-label={`${titleOf(s)}, ${stateOf(s, live)}`}
+              title={`${titleOf(s)}, ${stateOf(s, live)}, ${format.duration(s.duration)}`}
               onClick={() => choose(s)}
             >
               {s.state === "failed" ? "×" : s.savepoint && "S"}
@@ -45,13 +50,13 @@ export function Checkpoints({ report, snapshots }: { report: Report; snapshots: 
           ))}
         </div>
       </Card>
-      <Details report={report} snapshot={shown} follow={chosen && (() => choose(undefined))} />
+      <Details report={report} snapshot={shown} live={live} follow={chosen && (() => choose(undefined))} />
       {failed.length > 0 && (
         <Card title="Failures">
           <Table
             columns={["Snapshot", "Triggered", "Cause"]}
             rows={failed.map((s) => ({
-              key: s.id,
+              key: keyOf(s),
               cells: [titleOf(s), format.time(s.triggered), <pre key="cause">{s.failure}</pre>],
             }))}
           />
@@ -61,7 +66,17 @@ export function Checkpoints({ report, snapshots }: { report: Report; snapshots: 
   );
 }
 
-function Details({ report, snapshot: s, follow }: { report: Report; snapshot: Snapshot; follow?: () => void }) {
+function Details({
+  report,
+  snapshot: s,
+  live,
+  follow,
+}: {
+  report: Report;
+  snapshot: Snapshot;
+  live: boolean;
+  follow?: () => void;
+}) {
   const total = Math.max(...s.stages.map(({ slowest: p }) => (p ? p.wait + p.freeze + p.write : 0)), 0.001);
   const rows = s.stages.map(({ stage, acknowledged, subtasks, bytes, slowest: p }) => ({
     key: stage,
@@ -80,7 +95,7 @@ function Details({ report, snapshot: s, follow }: { report: Report; snapshot: Sn
     <Card
       title={
         <>
-          {titleOf(s)} <Badge level={levels[s.state] ?? "info"}>{s.state}</Badge>
+          {titleOf(s)} <Badge level={levels[s.state] ?? "info"}>{stateOf(s, live)}</Badge>
         </>
       }
       note={s.path}

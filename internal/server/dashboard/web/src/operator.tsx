@@ -28,11 +28,12 @@ export function OperatorCard({ report, operator: o, timeline }: { report: Report
   );
 }
 
-/** Shows a column for each subtask, and the figures of one subtask: by default the busiest. */
+/** Shows a column for each subtask, and the figures of one subtask: the one at the pointer, the chosen one, or the busiest. */
 function Subtasks({ stage: { subtasks } }: { stage: Stage }) {
   const [chosen, choose] = useState<number>();
+  const [pointed, setPointed] = useState<number>();
   const busiest = subtasks.reduce((best, t, i) => (t.busy > (subtasks[best]?.busy ?? 0) ? i : best), 0);
-  const index = chosen ?? busiest;
+  const index = pointed ?? chosen ?? busiest;
   const shown = subtasks[index];
   if (!shown) return null;
   const topRate = Math.max(...subtasks.map((t) => t.rate)) || 1;
@@ -48,7 +49,7 @@ function Subtasks({ stage: { subtasks } }: { stage: Stage }) {
   ];
   const point = (event: PointerEvent & { currentTarget: HTMLElement }) => {
     const { left, width } = event.currentTarget.getBoundingClientRect();
-    choose(Math.min(Math.max(Math.floor(((event.clientX - left) / width) * subtasks.length), 0), subtasks.length - 1));
+    setPointed(Math.min(Math.max(Math.floor(((event.clientX - left) / width) * subtasks.length), 0), subtasks.length - 1));
   };
   return (
     <div class="subtasks">
@@ -57,7 +58,7 @@ function Subtasks({ stage: { subtasks } }: { stage: Stage }) {
         <label class="note">
           watermark {format.time(shown.watermark)} on subtask{" "}
           <select
-            value={chosen ?? ""}
+            value={pointed ?? chosen ?? ""}
             onChange={(e) => choose(e.currentTarget.value ? Number(e.currentTarget.value) : undefined)}
           >
             <option value="">{busiest} (busiest)</option>
@@ -75,7 +76,7 @@ function Subtasks({ stage: { subtasks } }: { stage: Stage }) {
           <div
             class={subtasks.length > 48 ? "strip dense" : "strip"}
             onPointerMove={point}
-            onPointerLeave={() => choose(undefined)}
+            onPointerLeave={() => setPointed(undefined)}
           >
             {[...shares.entries()].map(([i, share]) => (
               <span key={i} class={i === index ? "cell chosen" : "cell"}>

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Call, Report } from "./api";
 import { CallCard } from "./call";
 import { callsOf, routeTo, spansStages } from "./calls";
@@ -28,6 +28,8 @@ export function Overview({
   // The default selection does not follow the diagnosis, so that the panel never changes by itself.
   const [suspect] = useState(report.health.operator);
   const profiler = useProfiler();
+  const wanted = route.edge ?? route.call ?? route.operator;
+  const panel = usePanelInView(wanted && linkTo(route));
   const calls = callsOf(report);
   const flat = spansStages(report);
   const wide = flat && calls.length > fewCalls;
@@ -39,7 +41,7 @@ export function Overview({
     operator: report.operators.find((o) => o.id === by.operator),
   });
   const chosen = Object.values(find(route)).some(Boolean);
-  const { edge, call, operator } = find(chosen || wide ? route : routeTo(first));
+  const { edge, call, operator } = find(wanted || wide ? route : routeTo(first));
   const running = live && report.state === "RUNNING";
   return (
     <div class={`columns${flat ? " uneven" : ""}${wide ? " wide" : ""}`}>
@@ -69,8 +71,15 @@ export function Overview({
           picked={chosen}
         />
       </Card>
-      {(edge || call || operator) && (
-        <div class="panel">
+      {(wanted || call || operator) && (
+        <div class="panel" ref={panel}>
+          {wanted && !chosen && (
+            <Card title="Not found">
+              <Empty>
+                This job has no {route.edge ? "edge" : "operator"} <code>{wanted}</code>. Select one in the graph.
+              </Empty>
+            </Card>
+          )}
           {edge && <SampleCard key={edge.id} report={report} edge={edge} running={running} />}
           {call && <CallCard report={report} call={call} />}
           {operator && <OperatorCard report={report} operator={operator} timeline={timeline} />}
@@ -79,6 +88,28 @@ export function Overview({
       )}
     </div>
   );
+}
+
+/** Returns the reference for the panel. If the panel is below the graph, as in a narrow window, a selection scrolls to it. */
+function usePanelInView(selection?: string) {
+  const panel = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const element = panel.current;
+    const graph = element?.previousElementSibling;
+    if (!selection || !element || !graph) return;
+    const reveal = () => {
+      const besideGraph = element.getBoundingClientRect().left >= graph.getBoundingClientRect().right;
+      if (!besideGraph) element.scrollIntoView({ block: "start" });
+    };
+    // A click on what is already selected does not change the route.
+    const revealAgain = ({ target }: Event) => {
+      if (target instanceof Element && target.closest("a")?.hash === selection) reveal();
+    };
+    reveal();
+    graph.addEventListener("click", revealAgain);
+    return () => graph.removeEventListener("click", revealAgain);
+  }, [selection]);
+  return panel;
 }
 
 /** Selects the call whose name is entered, or else the first one whose name contains the text. */

@@ -1,6 +1,8 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
 const pause = 1000;
+/** A request that takes longer is overdue. Through Flink, an ordinary request can take two seconds. */
+const overdueAfter = 3000;
 
 export interface Polled<T> {
   /** The last answer. It remains when a later request fails. */
@@ -10,6 +12,8 @@ export interface Polled<T> {
   error?: unknown;
   /** The number of requests that have failed since the last answer. */
   failures: number;
+  /** True from when a request is overdue until the next answer. */
+  overdue?: boolean;
 }
 
 /**
@@ -28,15 +32,25 @@ export function usePoll<T>(key: string, enabled: boolean, load: (previous?: T) =
     let ended = false;
     let loading = false;
     let timer: number | undefined;
+    // This repeats, so that the age of the data keeps counting.
+    const markOverdue = () => {
+      if (latest.key !== key) return;
+      latest.polled = { ...latest.polled, overdue: true };
+      redraw({});
+      timer = window.setTimeout(markOverdue, pause);
+    };
     const poll = async () => {
+      if (loading) return;
       clearTimeout(timer);
-      if (document.hidden || loading) return;
+      if (document.hidden) return;
       loading = true;
+      timer = window.setTimeout(markOverdue, latest.polled.overdue ? pause : overdueAfter);
       const next = await latest.load(latest.polled.data).then(
         (data): Polled<T> => ({ data, received: Date.now(), failures: 0 }),
         (error): Polled<T> => ({ ...latest.polled, error, failures: latest.polled.failures + 1 }),
       );
       loading = false;
+      clearTimeout(timer);
       if (ended || latest.key !== key) return;
       latest.polled = next;
       redraw({});

@@ -26,6 +26,15 @@ function columnsOf(title: string, values: unknown[]): { title: string; cell: (va
   return fields.map((field) => ({ title: `${title}.${field}`, cell: (v) => textOf((v as Record<string, unknown>)[field]) }));
 }
 
+/** A long text takes several lines, so that it leaves room for the other columns. */
+const wrapped = (kind: "key" | "value", text: string) => <span class={`wrapped ${kind}`}>{text}</span>;
+
+/** Names the table and the keys that were asked for. */
+const titleOf = (table: string, { from, prefix, descending }: RowsQuery) =>
+  [`Rows of ${table}`, from && `from the key ${from}`, prefix && `with the prefix ${prefix}`, descending && "descending"]
+    .filter(Boolean)
+    .join(", ");
+
 function PageTable({ rows }: Page) {
   const keys = columnsOf(
     "Key",
@@ -40,32 +49,32 @@ function PageTable({ rows }: Page) {
       columns={[...keys, ...values].map((c) => c.title)}
       rows={rows.map((r) => ({
         key: JSON.stringify(r.key),
-        cells: [...keys.map((c) => c.cell(r.key)), ...values.map((c) => c.cell(r.value))],
+        cells: [...keys.map((c) => wrapped("key", c.cell(r.key))), ...values.map((c) => wrapped("value", c.cell(r.value)))],
       }))}
     />
   );
 }
 
 /** Shows one page, which follows the table. cursors has the cursor of each page after the first, up to this one. */
-function Pages({ operator, query }: { operator: string; query: RowsQuery }) {
+function Pages({ operator, query, live }: { operator: string; query: RowsQuery; live: boolean }) {
   const [cursors, setCursors] = useState<string[]>([]);
   const cursor = cursors.at(-1);
   const { data, error } = usePoll(
     cursor ?? "",
-    true,
+    live,
     async (): Promise<Page> => parseExactly(await getRows(operator, { ...query, cursor })),
   );
   const next = data?.next;
   return (
     <>
-      <Problem error={error} />
+      {live ? <Problem error={error} /> : <p class="note">The rows are not updated until the job answers again.</p>}
       {data?.rows.length === 0 && <Empty>The table has no rows here.</Empty>}
       {data && data.rows.length > 0 && <PageTable rows={data.rows} />}
       <div class="lookup">
-        <button type="button" disabled={!cursor} onClick={() => setCursors(cursors.slice(0, -1))}>
+        <button type="button" disabled={!cursor || !live} onClick={() => setCursors(cursors.slice(0, -1))}>
           Previous page
         </button>
-        <button type="button" disabled={!next} onClick={() => next && setCursors([...cursors, next])}>
+        <button type="button" disabled={!next || !live} onClick={() => next && setCursors([...cursors, next])}>
           Next page
         </button>
       </div>
@@ -73,32 +82,45 @@ function Pages({ operator, query }: { operator: string; query: RowsQuery }) {
   );
 }
 
-export function Rows({ report }: { report: Report }) {
+export function Rows({ report, live }: { report: Report; live: boolean }) {
   const [chosen, choose] = useState<string>();
-  const [shown, show] = useState<{ operator: string; query: RowsQuery }>();
+  const [shown, show] = useState<RowsQuery>();
   const tables = report.operators.filter((o) => o.served);
   const table = tables.find((o) => o.id === chosen) ?? tables[0];
   if (!table) return null;
+  const keyFields = table["key-fields"];
+  const select = (id: string) => {
+    choose(id);
+    show(undefined);
+  };
   const submit = (event: Event & { currentTarget: HTMLFormElement }) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget);
-    const text = (name: string) => String(form.get(name)) || undefined;
-    const query = { from: text("from"), prefix: text("prefix"), descending: form.has("descending"), limit: rowsPerPage };
-    show({ operator: table.id, query });
+    const text = (name: string) => String(form.get(name) ?? "") || undefined;
+    show({ from: text("from"), prefix: text("prefix"), descending: form.has("descending"), limit: rowsPerPage });
   };
   return (
     <Card title="Browse a table" note={keepsDigits ? "Each page is one consistent state" : "This browser rounds large numbers"}>
       {report.inspection ? (
         <form class="lookup" onSubmit={submit}>
-          <select aria-label="Table" value={table.id} onChange={(e) => choose(e.currentTarget.value)}>
+          <select aria-label="Table" value={table.id} onChange={(e) => select(e.currentTarget.value)}>
             {tables.map((o) => (
               <option key={o.id} value={o.id}>
                 {o.name}
               </option>
             ))}
           </select>
-          <input aria-label="Lowest" name="from" placeholder="Lowest key" autocomplete="off" />
-          <input aria-label="Prefix" name="prefix" placeholder='Prefix, such as ["north"]' autocomplete="off" />
+          <input key={`from ${table.id}`} aria-label="Lowest" name="from" placeholder="Lowest key" autocomplete="off" />
+          {keyFields && (
+            <input
+              key={`prefix ${table.id}`}
+              aria-label="Prefix"
+              name="prefix"
+              placeholder={`Prefix: [${keyFields.join(", ")}]`}
+              title="A JSON array with the values of the key's first fields"
+              autocomplete="off"
+            />
+          )}
           <label>
             <input type="checkbox" name="descending" /> Descending
           </label>
@@ -107,7 +129,8 @@ export function Rows({ report }: { report: Report }) {
       ) : (
         <InspectionOff />
       )}
-      {report.inspection && shown && <Pages key={JSON.stringify(shown)} {...shown} />}
+      {shown && <h3>{titleOf(table.name, shown)}</h3>}
+      {shown && <Pages key={JSON.stringify(shown)} operator={table.id} query={shown} live={live} />}
     </Card>
   );
 }

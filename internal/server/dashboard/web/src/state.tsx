@@ -8,11 +8,14 @@ import { Bar, Card, Empty, Table } from "./parts";
 import { linkTo } from "./route";
 import { Rows } from "./rows";
 
-export function State({ report, timeline }: { report: Report; timeline?: Timeline }) {
+export function State({ report, timeline, live }: { report: Report; timeline?: Timeline; live: boolean }) {
   const stateful = callsOf(report).filter((o) => (o["state-bytes"] ?? o["memory-bytes"]) !== undefined);
   if (stateful.length === 0)
     return <Empty>The size of the state is known once a checkpoint of a stateful operator has completed.</Empty>;
   const total = report.totals["state-bytes"] ?? 0;
+  const stored = report["last-checkpoint"]
+    ? `${format.bytes(total)} stored in the last completed checkpoint`
+    : "This process has completed no checkpoint";
   const budget = report.totals["memory-budget"];
   const memory = format.bytes(report.totals["memory-bytes"] ?? 0) + (budget ? ` of ${format.bytes(budget)}` : "");
   const hasRows = stateful.some((call) => call.rows !== undefined);
@@ -39,14 +42,14 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
     <div class="grid">
       <Card
         title="State per operator"
-        note={`${format.bytes(total)} stored in the last completed checkpoint; ${memory} of memory in use${"flink-dashboard" in report ? " in the fullest worker" : ""}`}
+        note={`${stored}; ${memory} of memory in use${"flink-dashboard" in report ? " in the fullest worker" : ""}`}
       >
         <Table columns={["Operator", "Kind", ...(hasRows ? [">Rows"] : []), ">Stored", ">In memory", ""]} rows={rows} />
       </Card>
       <Card title="State over time" note={report.calls && "Each part of a call has its own line"}>
         {timeline && <Chart timeline={timeline} lines={lines} format={format.bytes} height={240} />}
       </Card>
-      <Rows report={report} />
+      <Rows report={report} live={live} />
       <Lookup report={report} />
     </div>
   );

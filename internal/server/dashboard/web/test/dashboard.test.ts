@@ -5,7 +5,7 @@ import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
-import { type BrowserContext, chromium } from "playwright-core";
+import { type BrowserContext, chromium, type Route } from "playwright-core";
 import { Dashboard, viewport } from "./dashboard";
 import { Job, type JobOptions } from "./job";
 
@@ -251,9 +251,192 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await keys.getByText(first[0] ?? "", { exact: true }).waitFor({ state: "detached" });
     assert.ok((await keys.first().innerText()) > (first[0] ?? ""));
     d.expectError(/status of 400/);
-    await card.getByLabel("Prefix").fill('["a"]');
+    await card.getByLabel("Table").selectOption("report-0");
+    await card.getByLabel("Lowest").fill("north");
     await card.getByRole("button", { name: "Show rows" }).click();
-    await d.shows(".problem", "a prefix needs a struct");
+    await d.shows(".problem", /^from=.*north/);
+  });
+
+  async function showRows(d: Dashboard, table: string) {
+    const card = d.page.locator(".card", { hasText: "Browse a table" });
+    await d.open("State");
+    await card.getByLabel("Table").selectOption(table);
+    await d.press("Show rows");
+    await d.shows("h3", new RegExp(`^Rows of ${table}$`));
+    await card.locator("tbody tr").first().waitFor();
+    return card;
+  }
+
+  scenario("clears the rows when another table is chosen", "keys", {}, async (d) => {
+    const card = await showRows(d, "statuses");
+    await card.getByLabel("Table").selectOption("addresses");
+    await card.locator("table").waitFor({ state: "detached" });
+    assert.equal(await card.locator("h3").count(), 0);
+  });
+
+  scenario("clears a key's state when another operator is chosen, also if the answer is late", "keys", {}, async (d) => {
+    await d.open("State");
+    const card = d.page.locator(".card", { hasText: "Look up a key" });
+    await card.getByLabel("Operator").selectOption("enrich");
+    await card.getByLabel("Key", { exact: true }).fill("user-1");
+    await d.press("Look up");
+    await d.shows("h3", /^Key user-1 of enrich$/);
+    await card.locator("pre, .empty").waitFor();
+    await card.getByLabel("Operator").selectOption("addresses");
+    await card.locator("pre, .empty").waitFor({ state: "detached" });
+
+    const held = new Promise<Route>((hold) => d.page.route("**/weir/state/addresses?*", hold));
+    await d.press("Look up");
+    const request = await held;
+    await card.getByLabel("Operator").selectOption("enrich");
+    await request.fulfill({ json: { found: true, states: { rows: "of addresses" } } });
+    await d.page.waitForResponse("**/weir/status");
+    assert.equal(await card.locator("h3, pre, .empty").count(), 0);
+  });
+
+  scenario("offers a prefix only for a key with fields", "keys", {}, async (d) => {
+    const card = await showRows(d, "addresses");
+    assert.equal(await card.getByLabel("Prefix").count(), 0);
+    await card.getByLabel("Table").selectOption("visits");
+    await card.getByPlaceholder("Prefix: [Page, Status]").fill('["/page/7"]');
+    await d.press("Show rows");
+    await d.shows("h3", 'Rows of visits, with the prefix ["/page/7"]');
+    await card.locator("tbody tr").first().waitFor();
+    assert.deepEqual([...new Set(await card.locator("tbody td:first-child").allInnerTexts())], ["/page/7"]);
+  });
+
+  scenario("keeps the values of a long key in view", "keys", {}, async (d) => {
+    const card = await showRows(d, "addresses");
+    const frame = await card.boundingBox();
+    const column = await card.getByRole("columnheader", { name: "Row.Page" }).boundingBox();
+    assert.ok(frame && column && column.x + column.width <= frame.x + frame.width, "the values are out of view");
+    await d.screenshot("long-keys");
+  });
+
+  scenario("explains that a job is gone while its state is shown", "keys", {}, async (d, job) => {
+    const card = await showRows(d, "statuses");
+    d.expectError(connectionError);
+    await job.kill();
+    await d.shows(".note", "The rows are not updated until the job answers again.");
+    assert.equal(await card.locator(".problem").count(), 0);
+    await d.press("Look up");
+    await d.shows(".problem", /^The job does not answer\.$/);
+  });
+
+  scenario("explains the difference between in and out", "keys", {}, async (d) => {
+    await d.page.evaluate(() => location.assign("#operator=failed"));
+    await d.shows(".balance tr", /^filtered out intended.*[1-9][\d,]*$/);
+    await d.page.evaluate(() => location.assign("#operator=statuses"));
+    await d.shows(".balance .explanation", "A served table has no output.");
+    await d.page.evaluate(() => location.assign("#operator=count"));
+    await d.shows(".balance .explanation", "Out counts the results of windows.");
+  });
+
+  scenario("names the causes of late records and their remedies", "late", {}, async (d) => {
+    await d.page.evaluate(() => location.assign("#operator=count"));
+    await d.shows(".balance tr", /^dropped as late lost.*out of order, raise the bound.*[1-9][\d,]*$/);
+  });
+
+  scenario("refuses an unusable directory, and keeps the job running", "healthy", {}, async (d, job) => {
+    writeFileSync(join(job.directory, "file"), "");
+    await d.enterDirectory("Stop…", join(job.directory, "file", "savepoints"));
+    await d.press("Stop the job");
+    await d.shows(".notice", /The stop failed: .*the job keeps running/);
+    d.expectError(/status of 400/);
+    await d.enterDirectory("Savepoint…", "~/sp");
+    await d.press("Take the savepoint");
+    await d.shows(".notice", /The savepoint failed: .*write the absolute path/);
+    assert.ok(!existsSync(join(job.directory, "~")));
+    await d.press("Checkpoint");
+    await d.shows(".notice", /Checkpoint \d+ is complete/);
+    await d.shows(".top .note", "0 restarts");
+  });
+
+  scenario(
+    "distinguishes snapshots with one number, and has no result for one that is cut off",
+    "healthy",
+    {},
+    async (d, job) => {
+      // A real job reuses a number only if a stop fails after its trial write.
+      const common = { duration: 5, bytes: 0, "full-bytes": 0, subtasks: 6, acknowledged: 0, stages: [] };
+      const snapshots = [
+        { ...common, id: 3, triggered: 3000, savepoint: false, state: "in progress" },
+        { ...common, id: 2, triggered: 2000, savepoint: false, state: "completed" },
+        { ...common, id: 2, triggered: 1000, savepoint: true, state: "failed", failure: "the disk is full" },
+      ];
+      await d.page.route("**/weir/snapshots", (route) => route.fulfill({ json: { snapshots } }));
+      await d.open("Checkpoints");
+      await d.press("Savepoint 2, failed");
+      await d.shows(".card", /^Savepoint 2 failed.*the disk is full/);
+      assert.equal(await d.page.locator('.snapshots [aria-pressed="true"]').count(), 1);
+      d.expectError(connectionError);
+      await job.kill();
+      await d.press("Checkpoint 3, result unknown");
+    },
+  );
+
+  scenario("lists the savepoint of a stop as completed", "healthy", {}, async (d, job) => {
+    await d.open("Checkpoints");
+    await d.shows(".snapshots button");
+    d.expectError(connectionError);
+    await d.enterDirectory("Stop…", join(job.directory, "savepoints"));
+    await d.page.getByLabel("Drain first").check();
+    await d.press("Drain and stop");
+    await job.exited;
+    await d.shows(".stale");
+    await d.shows("h2", /^Savepoint \d+ completed$/);
+  });
+
+  scenario("does not claim that a drained job has read all its input", "healthy", {}, async (d, job) => {
+    // The job keeps answering until a client has fetched the result of the drain, and this one never does.
+    await d.page.route("**/savepoints/*", (route) => route.fulfill({ json: { status: { id: "IN_PROGRESS" } } }));
+    d.expectError(connectionError);
+    await d.enterDirectory("Stop…", join(job.directory, "savepoints"));
+    await d.page.getByLabel("Drain first").check();
+    await d.press("Drain and stop");
+    await d.showsHealth(/^Finished: the input has ended, or the job was drained$/);
+  });
+
+  scenario("marks the figures of a frozen job as old", "healthy", {}, async (d, job) => {
+    await d.shows(".job:not(.stale)");
+    job.signal("SIGSTOP");
+    await d.showsHealth(/^No answer: the figures below are \d+ s old$/);
+    await d.shows(".stale .node");
+    await d.screenshot("frozen");
+    job.signal("SIGCONT");
+    await d.shows(".job:not(.stale)");
+  });
+
+  scenario("scrolls to the details in a narrow window", "healthy", {}, async (d) => {
+    await d.page.setViewportSize({ width: 800, height: 900 });
+    const node = d.page.locator(".node", { hasText: "enrich" });
+    for (const target of [node, node, d.page.getByTitle("Sample the records from clicks to enrich")]) {
+      await d.page.evaluate(() => scrollTo(0, 0));
+      await target.click();
+      await d.showsAtTop(".panel h2");
+    }
+    await d.shows(".panel h2", "clicks → enrich");
+  });
+
+  scenario("claims no stored state without a checkpoint", "healthy", { args: ["--checkpoint-interval", "0"] }, async (d) => {
+    await d.open("State");
+    await d.shows(".card .note", /^This process has completed no checkpoint; .* of memory in use$/);
+  });
+
+  scenario("keeps the chosen subtask when the pointer crosses the columns", "healthy", {}, async (d) => {
+    const select = d.page.locator(".subtasks select");
+    await select.selectOption("1");
+    await d.page.locator(".strip .cell").first().hover();
+    await d.shows(".strip .cell.chosen:first-child");
+    await d.page.locator("h1").hover();
+    await d.shows(".strip .cell.chosen:last-child");
+    assert.equal(await select.inputValue(), "1");
+  });
+
+  scenario("reports a link to an unknown operator", "healthy", {}, async (d) => {
+    await d.page.evaluate(() => location.assign("#operator=removed"));
+    await d.shows(".panel", "This job has no operator removed.");
+    assert.equal(await d.page.locator('.node[aria-current="true"], .balance').count(), 0);
   });
 
   scenario("keeps the stages of a job that sets records aside", "healthy", setAside("enrich"), async (d) => {
@@ -301,8 +484,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
     const notADirectory = join(job.directory, "file");
     writeFileSync(notADirectory, "");
     const submit = async (opener: string, directory: string, button: string) => {
-      await d.press(opener);
-      await d.page.getByLabel("Directory").fill(directory);
+      await d.enterDirectory(opener, directory);
       await d.screenshot(`dialog-${opener.slice(0, -1).toLowerCase()}`);
       await d.press(button);
     };
@@ -357,6 +539,10 @@ describe("the dashboard", { concurrency: 5 }, () => {
     let job = await Job.start(t, "healthy");
     await Dashboard.use(context, (await proxy(t, () => job)) + job.fragment, async (d) => {
       await d.showsHealth(/^Healthy: [\d,]+ records/);
+      writeFileSync(join(job.directory, "file"), "");
+      await d.enterDirectory("Stop…", join(job.directory, "file"));
+      await d.press("Stop the job");
+      await d.shows(".notice", "The stop failed");
       d.expectError(connectionError);
       await job.kill();
       await d.showsHealth(/^Gone: the job has not answered for \d+ s$/);
@@ -365,6 +551,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
       await d.screenshot("gone");
       job = await Job.start(t, "healthy", { args: ["-p", "1"], env: { XDG_RUNTIME_DIR: job.directory } });
       await d.shows(".job:not(.stale) .head", "×1");
+      assert.equal(await d.page.locator(".notice").count(), 0, "the notice of the old process remains");
       await d.press("Checkpoint");
       await d.shows(".notice", /Checkpoint \d+ is complete/);
     });

@@ -68,6 +68,20 @@ export class Dashboard {
     }, least);
   }
 
+  /** Waits until the top of the first matching element is in the upper half of the window. */
+  async showsAtTop(selector: string) {
+    await this.page.waitForFunction((selector) => {
+      const box = document.querySelector(selector)?.getBoundingClientRect();
+      return box && box.top >= 0 && box.top < innerHeight / 2;
+    }, selector);
+  }
+
+  /** Opens the dialog of a savepoint or a stop, and enters the directory. */
+  async enterDirectory(opener: string, directory: string) {
+    await this.press(opener);
+    await this.page.getByLabel("Directory").fill(directory);
+  }
+
   async press(name: string) {
     await this.page.getByRole("button", { name, exact: true }).click();
   }

@@ -62,6 +62,10 @@ export class Job {
     this.child.stdin?.end();
   }
 
+  signal(name: NodeJS.Signals) {
+    this.child.kill(name);
+  }
+
   async kill() {
     this.child.kill("SIGKILL");
     await this.exited;
