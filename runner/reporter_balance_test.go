@@ -18,19 +18,20 @@ func TestClosingSummaryHasTheBalanceIfItExplainsSomething(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		records, skipped int64
-		want             string
+		records, skipped, filtered int64
+		want                       string
 	}{
-		{5, 0, "j: finished after"},
-		{5, 2, "j:   in   5 out, 2 skipped by the connector\nj:   out  5 in, 5 out\nj: finished after"},
-		{0, 0, "j:   in   0 out\nj:   out  0 in, 0 out\nj: finished after"},
+		{5, 0, 0, "j: finished after"},
+		{5, 0, 3, "j: finished after"},
+		{5, 2, 0, "j:   in   5 out, 2 skipped by the connector\nj:   out  5 in, 5 out\nj: finished after"},
+		{0, 0, 0, "j:   in   0 out\nj:   out  0 in, 0 out\nj: finished after"},
 	} {
 		r, _, got := reporterOn(nil)
 		r.x.recorder.Attach(func() observe.State {
 			flow := observe.Flow{In: [2]int64{c.records}, Out: c.records, Watermark: math.MaxInt64}
 			return observe.State{
 				Phase: observe.Finished, Plan: plan, Flows: observe.Flows{"in": flow, "out": flow},
-				Reasons: map[string]health.Counts{"in": {health.Skipped: c.skipped}},
+				Reasons: map[string]health.Counts{"in": {health.Skipped: c.skipped, health.Filtered: c.filtered}},
 			}
 		})
 		r.x.tracker.end(nil, false)
