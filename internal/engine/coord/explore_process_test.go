@@ -329,7 +329,8 @@ func (p *proc) user() {
 			return
 		}
 		answer := make(chan reply, 1)
-		if err := p.c.openTarget(context.Background(), &r); err != nil {
+		// The trial write of a stop is left out: it precedes the protocol, and its random name differs in each replay.
+		if err := p.c.openTarget(context.Background(), &Request{Path: r.Path}); err != nil {
 			p.fail(err)
 			return
 		}
