@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/eventtime/inputtime"
@@ -20,6 +21,42 @@ type TimeOrigin struct {
 	MeetsInputTime bool
 	// Flow is nil except in a scheduled run.
 	Flow *Flow
+	// Resting is shared by the subtasks of a TimeAssigner in one process.
+	Resting *RestingTime
+}
+
+// RestingTime is the highest watermark at which a subtask of a TimeAssigner has fallen idle without splits. The notice
+// inputtime.Rests has the same effect across processes, but not beyond a union that precedes the first shuffle.
+// A nil RestingTime has no watermark.
+type RestingTime struct {
+	mu        sync.Mutex
+	watermark int64
+	isSet     bool
+}
+
+// Raise records the watermark of an idle subtask.
+func (r *RestingTime) Raise(wm int64) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.isSet || wm > r.watermark {
+		r.watermark, r.isSet = wm, true
+	}
+}
+
+// AtLeast returns wm, or the recorded watermark if that is higher.
+func (r *RestingTime) AtLeast(wm int64) int64 {
+	if r == nil {
+		return wm
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isSet {
+		return max(wm, r.watermark)
+	}
+	return wm
 }
 
 // notices is a task's part in that exchange.

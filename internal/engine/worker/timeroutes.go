@@ -33,7 +33,7 @@ func newTimeRoutes(plan *graph.Plan) timeRoutes {
 		}
 		routes := t.through(s)
 		if head.EventTime == graph.MakesWatermarks || feedsAssigner[head] {
-			t.origins[s] = &stage.TimeOrigin{ID: id, FeedsAssigner: feedsAssigner[head]}
+			t.origins[s] = &stage.TimeOrigin{ID: id, FeedsAssigner: feedsAssigner[head], Resting: new(stage.RestingTime)}
 			routes = append(routes, inputtime.Route{Origin: &inputtime.Origin{
 				ID:          id,
 				Name:        head.DescribeOrigin(),

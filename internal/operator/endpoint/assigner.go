@@ -216,6 +216,9 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	o.splits.Tick(quiet, reading)
 	o.whole.Tick(quiet, reading)
 	passedOver := o.followClock()
+	if o.rests && !o.idle && !inputIdle {
+		o.splits.reached = c.TimeOrigin().Resting.AtLeast(o.splits.reached)
+	}
 	reached := o.splits.reached
 	releaseAhead(c, o.splits.Tracker, &o.clock, c.ScheduledRun && c.BacklogReceived())
 	wm = o.advance()
@@ -229,6 +232,9 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 		o.idle = false
 	}
 	o.setResting(o.splits.announced && o.splits.Len() == 0)
+	if o.rests && o.idle && !o.splits.spareAdvanced {
+		c.TimeOrigin().Resting.Raise(o.discovery.released)
+	}
 	o.progress.noteWatermark(c, o.advanced())
 	o.lag.update(c, max(wm, o.splits.reached), o.idle, inputIdle)
 	o.ahead.publish(c, o.splits.Tracker)

@@ -94,6 +94,20 @@ func TestAssignerReachesTheEndOfTheNewestFile(t *testing.T) {
 	}
 }
 
+// Each subtask of the union sees only one subtask of the assigner.
+func TestUnionReachesTheEndOfTheNewestFile(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		dir := f.export(f.export(f.TempDir(), span(0, 3600)...), span(3600, 3800)...)
+		other := f.export(f.TempDir(), 7200)
+		f.start(2, func(j *stream.Job) numbers {
+			assigned := stream.AssignEventTime(slowly(stream.From(j, "in", watched(dir))), "time", inOrder)
+			return minutes(stream.Map(stream.Union(assigned, stream.From(j, "other", watched(other), inOrder)), same))
+		})
+		pass(time.Minute)
+		f.wantTotal(3780)
+	})
+}
+
 // A file that appears while another is read can have older records than the end of that one.
 func TestAssignerWaitsForTheNextListing(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
