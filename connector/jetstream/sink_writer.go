@@ -123,7 +123,7 @@ func (w *writer) dropServerHeaders() {
 	}
 	if copied && !w.loggedHeaders {
 		w.loggedHeaders = true
-		health.Logger(w.ctx.Context()).Info("the JetStream sink leaves out the headers that begin with Nats-, which are instructions to the server; "+
+		health.Logger(w.ctx.Context()).Info("the JetStream sink leaves out the headers that begin with Nats-, which are instructions to the server; " +
 			"it needs no Nats-Msg-Id to prevent duplicates; to keep a value, copy it to a header with another name")
 	}
 }
