@@ -114,6 +114,24 @@ func send(ctx context.Context, source *funcsource.Source[int], n int) (result fu
 	}
 }
 
+// Dedupe forgets its keys only while the source is caught up, and under steady traffic a checkpoint is always pending.
+func TestASourceThatAwaitsACheckpointIsCaughtUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := funcsource.New[int]()
+		a := begin(t, source)
+		a.settle()
+		caughtUp := func() bool {
+			at, _ := connector.CaughtUp(a.Reader(0), funcsource.Split{}.SplitID())
+			return !at.IsZero()
+		}
+		result := send(t.Context(), source, 1)
+		want(t, "caught up before the poll", caughtUp(), false)
+		a.settle()
+		want(t, "the result", result(), errWaiting)
+		want(t, "caught up after the poll", caughtUp(), true)
+	})
+}
+
 func TestSendWaitsForACheckpointThatHoldsTheRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := funcsource.New[int]()

@@ -188,6 +188,13 @@ func (b *inbox) take(limit int, move func(n int)) (connector.Status, error) {
 	return connector.Nothing, nil
 }
 
+// hasUnread reports whether records wait for a poll or for room.
+func (b *inbox) hasUnread() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.emitted < b.accepted || b.entering.Load() > 0
+}
+
 // nextIsEmitted reports whether all records of the first delivery without a checkpoint have been emitted.
 func (b *inbox) nextIsEmitted() bool {
 	return b.marked < len(b.waiting) && b.waiting[b.marked].end <= b.emitted

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -97,6 +98,18 @@ func (c *control) Close() error {
 	c.form.end()
 	c.inbox.stopWatching()
 	return nil
+}
+
+// CaughtUp implements connector.CatchUpReporter. Polls do not show it: under steady traffic some acknowledgment is
+// always pending, so none of them returns connector.Nothing.
+func (c *control) CaughtUp(string) (at time.Time, ok bool) {
+	if !c.assigned {
+		return time.Time{}, false
+	}
+	if c.inbox.hasUnread() {
+		return time.Time{}, true
+	}
+	return time.Now(), true
 }
 
 // InitialBacklog implements connector.LoadReporter. The source has no initial load.
