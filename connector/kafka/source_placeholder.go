@@ -83,8 +83,9 @@ func newPlaceholder(text string) placeholder {
 	goText, _ := json.Marshal(text)
 	hstore, _ := json.Marshal("{" + javaText + ":")
 
+	// The placeholder is a setting. In quotes, the job would hide it as a value of the record.
 	p := placeholder{err: fmt.Errorf("the row holds the placeholder %s in place of a large value that the update has not changed; "+
-		"run ALTER TABLE … REPLICA IDENTITY FULL in PostgreSQL, or remove the column's field from the row type", printable.Excerpt(text))}
+		"run ALTER TABLE … REPLICA IDENTITY FULL in PostgreSQL, or remove the column's field from the row type", printable.Value(text))}
 	encodings := []string{base64.StdEncoding.EncodeToString(data), base64.URLEncoding.EncodeToString(data), hex.EncodeToString(data)}
 	// A search is slow if it begins with a frequent byte, such as a zero.
 	traces := append([]string{text, javaText[1 : len(javaText)-1], uuid, integers, decimals, string(varints),
