@@ -42,7 +42,7 @@ func TestValuesNeverChangeSilently(t *testing.T) {
 		{int64(32768), of(pgtype.Int2OID), "", "out of the column's range"},
 		{uint32(math.MaxUint32), of(pgtype.Int8OID), "4294967295", ""},
 		{uint32(math.MaxUint32), of(pgtype.Int4OID), "", "range"},
-		{uint64(math.MaxUint64), of(pgtype.Int8OID), "", "18446744073709551615 is out"},
+		{uint64(math.MaxUint64), of(pgtype.Int8OID), "", `"18446744073709551615" is out`},
 		{uint64(math.MaxUint64), of(pgtype.NumericOID), "18446744073709551615", ""},
 		{-1 << 24, of(pgtype.Float4OID), "-16777216", ""},
 		{int64(1<<53 + 1), of(pgtype.Float8OID), "", "would round"},

@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -39,7 +39,13 @@ type inspected struct {
 
 func inspect(t *testing.T, build func(*stream.Job)) *inspected {
 	o := embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Hour}}
-	job, recorder := jobtest.Job(t, o, build), observe.NewRecorder(time.Now)
+	j := stream.NewJob("test") // A job of jobtest would show records in its errors.
+	build(j)
+	g, err := j.Build()
+	expect.NoError(t, err)
+	job, err := embedded.New(g, o)
+	expect.NoError(t, err)
+	recorder := observe.NewRecorder(time.Now)
 	ctx, cancel := context.WithCancel(observe.NewContext(t.Context(), recorder))
 	ended := make(chan struct{})
 	go func() {

@@ -40,12 +40,12 @@ func (m *machine) wantFiles(pattern string, want int) {
 	}
 }
 
-// deploy runs the job five times, each from the savepoint of the run before. It returns the warnings of the last run.
+// deploy runs the job five times, each from the savepoint of the run before. It returns the log of the last run.
 func (m *machine) deploy(claim bool) string {
 	var log bytes.Buffer
 	o := embedded.Options{
 		Checkpoint: checkpoint.Options{Retained: 3, Incremental: true},
-		Logger:     slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Logger:     slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	for range 5 {
 		log.Reset()
@@ -60,9 +60,8 @@ func (m *machine) deploy(claim bool) string {
 func TestDeploymentsLeaveCheckpointsThatPruneDeletes(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	if warnings := m.deploy(false); !strings.Contains(warnings, "--prune") ||
-		!strings.Contains(warnings, "checkpoints=12") {
-		t.Errorf("the job does not report its 12 leftovers: %s", warnings)
+	if log := m.deploy(false); !strings.Contains(log, "--prune") || !strings.Contains(log, "checkpoints=12") {
+		t.Errorf("the job does not report its 12 leftovers: %s", log)
 	}
 	m.weir("checkpoints", m.dir).want(t, exitDone, "leftover: the job does not need it")
 	m.weir("checkpoints", m.dir, "--output", "json").want(t, exitDone, `"leftover": true`)
@@ -90,8 +89,8 @@ func TestDeploymentsLeaveCheckpointsThatPruneDeletes(t *testing.T) {
 func TestDeploymentsThatClaimLeaveNothing(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	if warnings := m.deploy(true); strings.Contains(warnings, "--prune") {
-		t.Error(warnings)
+	if log := m.deploy(true); strings.Contains(log, "--prune") {
+		t.Error(log)
 	}
 	m.weir("checkpoints", m.dir, "--prune").want(t, exitDone, "deleted 0 leftover checkpoints")
 	m.wantFiles("chk-*", 3)
