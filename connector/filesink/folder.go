@@ -45,7 +45,7 @@ func folderProblem(folder string) string {
 		case element == "":
 			return "has an empty element; it must be a relative path such as \"eu/de\""
 		case element[0] == '.' || element[0] == '_':
-			return "has an element that begins with \".\" or \"_\", which leaves the destination or is hidden from readers; add a prefix such as \"name=\""
+			return "has an element that begins with a dot or an underscore, which leaves the destination or is hidden from readers; add a prefix such as \"name=\""
 		case len(element) > maxElementBytes:
 			return fmt.Sprintf("has an element that is longer than %d bytes; shorten it", maxElementBytes)
 		}

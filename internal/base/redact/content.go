@@ -20,11 +20,13 @@ var (
 	// quotation matches text in double quotes, in the quotes of a translated server message, or in single quotes unless
 	// it is one character. A quotation that is not closed extends to the end of the line. A quote before a letter or a
 	// digit does not close it, because the writer has then not escaped the value.
-	quotation = regexp.MustCompile(`"(?:\\.|"\b|[^"])*(?:"|$)|«[^»]*»|»[^«]*«|\B'(?:[^'\\]|\\.)(?:'\b|[^'])+'\B`)
+	//
+	// The first alternative takes the lone quote in two errors of encoding/csv, which would hide the rest of the message.
+	quotation = regexp.MustCompile(` " in (?:non-)?quoted-field|"(?:\\.|"\b|[^"])*(?:"|$)|«[^»]*»|»[^«]*«|\B'(?:[^'\\]|\\.)(?:'\b|[^'])+'\B`)
 
 	// beforeName matches the text before a quoted name, a struct tag or the argument of an option in a remedy.
 	beforeName = regexp.MustCompile(`(?:\b(?:column|constraint|field|header|index|job|member|name|operator|property|relation|` +
-		`schema|sink|source|split|state|table|tag|topic|type) |\b(?:avro|csv|db|json|parquet):|\b(?:codec|file)\.\w+\()$`)
+		`schema|sink|source|split|state|such as|table|tag|topic|type) |\b(?:avro|csv|db|json|parquet):|\b(?:codec|file)\.\w+\()$`)
 
 	// beforeIdentity matches the text before a quoted key or record.
 	beforeIdentity = regexp.MustCompile(`\b(?:key|the record) $`)
@@ -60,7 +62,8 @@ func hideQuotations(message string, isContent func(before string) bool) string {
 		done := 0
 		for _, at := range quotation.FindAllStringIndex(strings.TrimSuffix(line, "\n"), -1) {
 			isStackHeader := strings.HasPrefix(line, "goroutine ") // It quotes the labels of the profiler.
-			if !isStackHeader && isContent(line[max(at[0]-lookbehind, 0):at[0]]) {
+			isLoneQuote := line[at[0]] == ' '
+			if !isStackHeader && !isLoneQuote && isContent(line[max(at[0]-lookbehind, 0):at[0]]) {
 				out.WriteString(line[done:at[0]] + Hidden)
 				done = at[1]
 			}

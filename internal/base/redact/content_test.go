@@ -14,6 +14,8 @@ func TestValuesKeepsNamesAndCauses(t *testing.T) {
 		`ungültige Eingabesyntax für Typ inet: »ann«`:                     `ungültige Eingabesyntax für Typ inet: [hidden]`,
 		`Duplicate entry 'o'neil' for the job's index`:                    `Duplicate entry [hidden] for the job's index`,
 		`invalid character 'x' after '\n' in the sinks' and job's output`: `invalid character 'x' after '\n' in the sinks' and job's output`,
+		`"ann": bare " in non-quoted-field; use a name such as "x"`:       `[hidden]: bare " in non-quoted-field; use a name such as "x"`,
+		`(extraneous or missing " in quoted-field); skip "ann"`:           `(extraneous or missing " in quoted-field); skip [hidden]`,
 		"cut: \"ann\nnext line":                                           "cut: [hidden]\nnext line",
 		`json: cannot unmarshal number 300 into Go value of type int8`:    `json: cannot unmarshal number [hidden] into Go value of type int8`,
 		`json: cannot unmarshal number into Go value of type string`:      `json: cannot unmarshal number into Go value of type string`,
