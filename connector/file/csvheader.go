@@ -407,13 +407,26 @@ func (h *header) match(fields []column) (err error) {
 	if i := slices.IndexFunc(h.names, func(n string) bool { return !utf8.ValidString(n) }); i >= 0 && missing {
 		return fmt.Errorf("header: %w", notUTF8(h.names[i]))
 	}
-	if err := columns.RequireAny(h.found, wanted, h.names, "csv"); err != nil {
-		return fmt.Errorf("header: %w; file.Comma sets the separator (now %s), and file.NoHeader reads a file without a header", err, printable.Excerpt(h.comma))
+	if columns.RequireAny(h.found, wanted, h.names, "csv") != nil {
+		return h.noMatch(fields)
 	}
 	if required != "" {
 		return fmt.Errorf("the header has no column %q, only %s; name the column in the field's csv tag, or mark the field csv:\"%s,optional\"", required, columns.List(h.names), required)
 	}
 	return nil
+}
+
+// noMatch is the error for a header that matches no field. The line is a record if the file has no header, so the
+// message calls it one, which lets the job hide it.
+func (h *header) noMatch(fields []column) error {
+	names := make([]string, len(fields))
+	for i, f := range fields {
+		names[i] = f.Name
+	}
+	line := strings.Join(h.names, string(h.comma))
+	return fmt.Errorf("header: no field matches a column: the fields are %s, and the file begins with the record %s; "+
+		"name a field's column with a csv tag; file.Comma sets the separator (now %s), and file.NoHeader reads a file without a header",
+		columns.List(names), printable.Excerpt(line), printable.Excerpt(h.comma))
 }
 
 // matchColumns is columns.Match, except that an implicit field takes only a column that the other fields
