@@ -48,6 +48,7 @@ type Keyed struct {
 	placement   placement
 	// rewriteTimer is nil unless rewriteRegularly has started it.
 	rewriteTimer *time.Timer
+	rewriteLoad  rewriteLoad
 
 	batch batch
 	// tick is the method tickAt, bound once. It keeps Tick small enough to be inlined.

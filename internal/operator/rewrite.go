@@ -64,6 +64,7 @@ func (k *Keyed) rewrite() error {
 	}
 	done := k.beginDiskWork()
 	defer done()
+	defer k.noteRewrite(time.Now())
 	current := c.Current
 	c.Current = stage.Current{}
 	if hasFiles {
@@ -81,4 +82,42 @@ func (k *Keyed) rewrite() error {
 	}
 	c.Current = current
 	return nil
+}
+
+// noteRewrite follows a rewrite that began at the given time. A job that cannot keep up still erases in time, as it was
+// told to, so only a warning can explain why it hardly processes records.
+func (k *Keyed) noteRewrite(begin time.Time) {
+	if k.rewriteLoad.add(begin, time.Now()) {
+		k.Context.Logger.Warn("the operator spends most of its time rewriting its state, and so processes few records; " +
+			"raise state.erase-within")
+	}
+}
+
+// rewriteLoadWindow is long enough that one rewrite on a busy machine does not fill it.
+const rewriteLoadWindow = 10 * time.Second
+
+// rewriteLoad measures the share of time that rewrites take.
+type rewriteLoad struct {
+	// busy is the time of the rewrites since the window began.
+	began    time.Time
+	busy     time.Duration
+	rewrites int
+	reported bool
+}
+
+// add enters a rewrite. It returns true once, for the first window of which rewrites have taken more than half.
+func (l *rewriteLoad) add(begin, end time.Time) (overloaded bool) {
+	if l.rewrites == 0 {
+		l.began = begin
+	}
+	l.rewrites++
+	l.busy += end.Sub(begin)
+	window := end.Sub(l.began)
+	// A single rewrite fills its own window, however rare it is.
+	if l.rewrites < 2 || window < rewriteLoadWindow {
+		return false
+	}
+	overloaded = l.busy > window/2 && !l.reported
+	*l = rewriteLoad{reported: l.reported || overloaded}
+	return overloaded
 }
