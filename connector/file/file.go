@@ -92,7 +92,6 @@ func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	if f, ok := format.(interface{ unusedOptions() []string }); ok {
 		private.Warnings = append(private.Warnings, f.unusedOptions()...)
 	}
-	s.abilities = ability.Declare(s, private)
 	switch c := &s.config; {
 	case c.err != nil:
 	case c.namesURL():
@@ -101,6 +100,8 @@ func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	case format == nil:
 		c.err = invalid("file source: the format is nil; pass file.Lines(), for example")
 	}
+	private.Invalid = s.config.err
+	s.abilities = ability.Declare(s, private)
 	return s
 }
 

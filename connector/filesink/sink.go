@@ -35,24 +35,25 @@ type Sink[T any] struct {
 type abilities = ability.Declaration
 
 // New returns a sink that writes files of a format to a destination. Several sinks and jobs may
-// share a destination. An invalid argument fails the job when it starts.
+// share a destination. An invalid argument is an error of the job's build.
 func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
 	s := &Sink[T]{config: newConfig(to, opts), format: format}
 	private := ability.Private{UsesWatermarks: s.marks, RecordUse: ability.OnlyReads}
 	if s.layout != "" && s.deadLetters == nil {
 		private.Timestamps = timestamps.Required
 	}
-	s.abilities = ability.Declare(s, private)
 	if format == nil {
 		s.invalid("the format is nil; pass filesink.JSONLines[T](), for example")
-		return s
+	} else {
+		s.setFormat(format.Extension(), format.Appendable())
+		if encoder, err := format.NewEncoder(io.Discard); err != nil {
+			s.invalid("%w", err)
+		} else if err := encoder.Close(); err != nil {
+			s.invalid("%w", err)
+		}
 	}
-	s.setFormat(format.Extension(), format.Appendable())
-	if encoder, err := format.NewEncoder(io.Discard); err != nil {
-		s.invalid("%w", err)
-	} else if err := encoder.Close(); err != nil {
-		s.invalid("%w", err)
-	}
+	private.Invalid = s.err
+	s.abilities = ability.Declare(s, private)
 	return s
 }
 

@@ -3,6 +3,7 @@
 package hybrid_test
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"testing"
@@ -47,7 +48,7 @@ func answerOf(source any, field string) string {
 func TestWrappersPreserveEachAbility(t *testing.T) {
 	plain := struct{ *datagen.Sequence[string] }{datagen.FromSlice([]string{"a"})}
 	full := &able{Sequence: plain.Sequence}
-	full.Declaration = ability.Declare(full, ability.Private{Timestamps: timestamps.Absent, Warnings: []string{"unused"}})
+	full.Declaration = ability.Declare(full, ability.Private{Timestamps: timestamps.Absent, Warnings: []string{"unused"}, Invalid: errors.New("invalid")})
 	limit := ratelimit.PerSecond(1)
 	for field := range reflect.TypeFor[ability.Set]().Fields() {
 		if answerOf(full, field.Name) == answerOf(plain, field.Name) {

@@ -36,7 +36,7 @@ func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Sour
 // Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
 	earlier, added := ability.Of(s), ability.Of(next)
-	private := ability.Private{Warnings: slices.Concat(earlier.Warnings, added.Warnings)}
+	private := ability.Private{Warnings: slices.Concat(earlier.Warnings, added.Warnings), Invalid: errors.Join(earlier.Invalid, added.Invalid)}
 	if use := earlier.Timestamps; len(s.members) == 0 || use == timestamps.Absent || use == timestamps.AbsentOrEmpty {
 		private.Timestamps = added.Timestamps
 	}
@@ -68,7 +68,8 @@ type HandOverer interface{ HandOver() ([]byte, error) }
 
 // ThenAt is like [Then], but appends a source that is created at the switch.
 func ThenAt[T any, S connector.Split, E any](s *Source[T], sw Switch[T, S, E]) *Source[T] {
-	return s.with(switched[T, S, E]{sw}, ability.Private{Warnings: ability.Of(s).Warnings})
+	earlier := ability.Of(s)
+	return s.with(switched[T, S, E]{sw}, ability.Private{Warnings: earlier.Warnings, Invalid: earlier.Invalid})
 }
 
 func (s *Source[T]) with(m member[T], private ability.Private) *Source[T] {

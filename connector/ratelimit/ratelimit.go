@@ -46,7 +46,7 @@ type abilities = ability.Declaration
 func Limit[T any, S connector.Split, E any](src connector.Source[T, S, E], l Limiter) *Source[T, S, E] {
 	s := &Source[T, S, E]{source: src, limiter: l}
 	wrapped := ability.Of(src)
-	s.abilities = ability.Declare(s, ability.Private{Timestamps: wrapped.Timestamps, Warnings: wrapped.Warnings})
+	s.abilities = ability.Declare(s, ability.Private{Timestamps: wrapped.Timestamps, Warnings: wrapped.Warnings, Invalid: wrapped.Invalid})
 	return s
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
-// Set holds the abilities of a source. No field but Warnings is nil. Of a sink, only InProcess, Timestamps and
-// Warnings apply.
+// Set holds the abilities of a source. Only Warnings and Invalid can be nil. Of a sink, only these two, InProcess and
+// Timestamps apply.
 //
 // The fields are the source's methods and not their results, because an answer can change while the job is built, and
 // a caller that needs one answer must not run the user's code for the others.
@@ -34,6 +34,8 @@ type Set struct {
 	Timestamps timestamps.Use
 	// Warnings is that of Private. They become build warnings.
 	Warnings []string
+	// Invalid is that of Private. It becomes an error of the build.
+	Invalid error
 }
 
 // Of returns the abilities of a source, or the defaults if source is nil. It runs no code of the user.
@@ -48,6 +50,7 @@ func Of(source any) Set {
 		Events:         noEventCodec{source},
 		Timestamps:     private.Timestamps,
 		Warnings:       private.Warnings,
+		Invalid:        private.Invalid,
 	}
 	if r, ok := source.(connector.Rewinder); ok {
 		s.CanRewind = r.CanRewind

@@ -16,6 +16,9 @@ type Private struct {
 	RecordUse      RecordUse
 	// Warnings name the options that have no effect where they are used, each with a remedy.
 	Warnings []string
+	// Invalid is the mistake in the connector's arguments, or nil. The build reports it, because a check and a standby
+	// do not open the connector, and would otherwise approve a binary that cannot take over.
+	Invalid error
 }
 
 // RecordUse is what a consumer does with the memory to which its records refer. It decides who needs a copy.

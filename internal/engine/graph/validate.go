@@ -27,6 +27,9 @@ func (g *Graph) Validate() error {
 		v.eventTime(n)
 		v.repeats(n, refiring, overlapping)
 		v.intended(n)
+		if err := n.Abilities().Invalid; err != nil {
+			v.at(n, "%w", err)
+		}
 		if n.Parallelism < 0 {
 			v.at(n, "parallelism %d: it must be at least 1", n.Parallelism)
 		}

@@ -153,7 +153,7 @@ func typeChanges() map[string][]change {
 		"A field that is stored as JSON gets a type that changes values": {
 			refused(value[sale](state.Codec(codec.JSON[sale]())), value[wider](), "Shop changes from string to bytes"),
 			refused(inJSON[withHours](), value[narrowJSON](), "from map int int64 to map int float32"),
-			{inJSON[withHours](), value[floatSum](), "a123456789 |", "", "would change the stored number 123456789"},
+			{inJSON[withHours](), value[floatSum](), "a123456789 |", "", `would change the stored number "123456789"`},
 		},
 		"A field that is stored as JSON gets another type": {
 			{inJSON[withHours](), value[floatSum](), two, "{1}@2", "from int32 to float32"},

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/filesink"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/jetstream"
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/contract/ability"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -102,4 +104,14 @@ func TestSinksDeclareWhetherTheyNeedTheOrderOfKeys(t *testing.T) {
 			t.Errorf("sink %d needs the order", i)
 		}
 	}
+}
+
+// A check and a standby build the job, but open no connector.
+func TestTheBuildRefusesInvalidArgumentsOfFileConnectors(t *testing.T) {
+	type row struct{ Text string }
+	j := stream.NewJob("test")
+	rows := stream.From(j, "in", ratelimit.Limit(file.Source("s3://bucket/in", file.CSV[row]()), ratelimit.PerSecond(1)))
+	stream.To(rows, "out", filesink.New(filesink.Local(t.TempDir()), filesink.CSV[row]()))
+	_, err := j.Build()
+	expect.Error(t, err, `source "in"`, "file.Remote", `sink "out"`, "filesink.KeepFormulas")
 }
