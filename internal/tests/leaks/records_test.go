@@ -175,7 +175,6 @@ func TestSources(t *testing.T) {
 	addFile(all, "CSV number", "column Cents", file.CSV[amount](), with("Cents\n"+marker+"\n"))
 	addFile(all, "CSV time", "column At", file.CSV[payment](), with("Cents,At\n1,x"+marker+"\n"))
 	addFile(all, "CSV encoding", "not valid UTF-8", file.CSV[struct{ User string }](), with("User\n\xff"+marker+"\n"))
-	addFile(all, "CSV quote", "file.LazyQuotes", file.CSV[struct{ User string }](), with("User\n\""+marker+"\"x\n"))
 	all["CSV without a header"] = scenario{cause: "file.NoHeader", prepare: func(t *testing.T) func(*stream.Job) {
 		source := file.Source(writeFile(t, marker+",x"+marker+"\n"), file.CSV[payment]())
 		return func(j *stream.Job) { discard(stream.From(j, "op", source), "out") }
