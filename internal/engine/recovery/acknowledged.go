@@ -49,6 +49,7 @@ func (a *Attempt) WriteReceipt(ctx context.Context, m *snapshot.Metadata) error 
 	s, own := a.starter, RefOf(m, "")
 	var deleting sync.WaitGroup
 	if n := len(a.receipts); n > 1 {
+		// The last receipt stays, or a crash before the new receipt is durable would leave none.
 		last := a.receipts[n-1]
 		deleting.Go(func() { // What remains is tried again.
 			a.receipts = slices.DeleteFunc(a.receipts, func(r Ref) bool { return r != last && s.Blobs.Delete(ctx, receiptName(s.Job, r)) == nil })
@@ -80,7 +81,12 @@ func acknowledges(f *found) bool {
 
 // acknowledges reports whether the job's current state holds acknowledged records.
 func (v *view) acknowledges() bool {
-	return v.receipt().ID > 0 || v.running == 0 && len(v.receipts) > 0 || slices.ContainsFunc(v.found, func(f found) bool { return acknowledges(&f) && v.isLive(f.ref) })
+	// Without a restored record, as after the loss of the ledger, no snapshot is live, so any receipt counts.
+	hasReceiptWithoutLedger := v.running == 0 && len(v.receipts) > 0
+	if v.receipt().ID > 0 || hasReceiptWithoutLedger {
+		return true
+	}
+	return slices.ContainsFunc(v.found, func(f found) bool { return acknowledges(&f) && v.isLive(f.ref) })
 }
 
 // acknowledgedLoss describes the acknowledged records that a restore of s may lose, or returns "".

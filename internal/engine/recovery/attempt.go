@@ -89,9 +89,11 @@ func (s *starter) attempt(from origin) *Attempt {
 		a.Restored = from.meta
 		a.RestoredBlobs = from.blobs
 		a.RestoredDir = from.dir
+		// A snapshot from another directory may have a larger id than this directory has seen.
 		a.NextID = max(a.NextID, from.meta.ID+1)
 		a.open = s.view.unproven(from.found)
-		a.Rewound = from.explicit && s.req.Rewind || s.view.rewoundTo(from.ref)
+		appliesRewind := from.explicit && s.req.Rewind
+		a.Rewound = appliesRewind || s.view.rewoundTo(from.ref)
 		a.FollowsStop = !a.Rewound && s.view.followsStop(from.found)
 	}
 	return a
@@ -136,6 +138,8 @@ func (a *Attempt) ResolveSinks(ctx context.Context, committers map[string]stage.
 	}
 	a.markRestored(ctx)
 	killpoint.Reach("resolve.committed")
+	// No sink sweeps until all have committed. A sweep takes each open transaction of an earlier attempt for
+	// abandoned, even a transaction of another sink.
 	stillNewest := func() error { return a.StillNewest(ctx) }
 	for _, op := range sortedKeys(committers) {
 		if err := committers[op].Sweep(ctx, stillNewest); err != nil {

@@ -83,7 +83,10 @@ func (v *view) candidates() []candidate {
 	var all []candidate
 	for i := range v.found {
 		f := &v.found[i]
-		if f.meta == nil || f.meta.Kind != snapshot.Savepoint && v.isLive(f.ref) {
+		// A savepoint commits output only if the job stops with it, and then a record names it.
+		isLiveCheckpoint := f.meta != nil && f.meta.Kind != snapshot.Savepoint && v.isLive(f.ref)
+		// An unreadable snapshot may be the newest live one, so it must not be passed over silently.
+		if isLiveCheckpoint || f.meta == nil {
 			all = append(all, candidate{ref: f.ref, found: f})
 		}
 	}
@@ -92,7 +95,10 @@ func (v *view) candidates() []candidate {
 			return
 		}
 		for i := range all {
-			if f := all[i].found; all[i].ref.Same(*ref) || f != nil && f.meta == nil && f.ref.Path == ref.Path {
+			// An unreadable snapshot has no identity, so only its path can match.
+			f := all[i].found
+			isUnreadableAtPath := f != nil && f.meta == nil && f.ref.Path == ref.Path
+			if all[i].ref.Same(*ref) || isUnreadableAtPath {
 				all[i].named = true
 				if ref.External {
 					all[i].elsewhere = ref
@@ -102,6 +108,8 @@ func (v *view) candidates() []candidate {
 		}
 		all = append(all, candidate{ref: *ref, named: true})
 	}
+	// The listing can lack both of these: the savepoint of a stop, whose output may be committed, and the snapshot of
+	// -s, which holds the job's state until the first checkpoint.
 	name(v.final[v.running].Snapshot, FollowFinal)
 	name(v.restored[v.running].Snapshot, FollowRestored)
 	// Ids increase across attempts, and also past the id of a restored external snapshot. For equal
@@ -144,11 +152,16 @@ func (v *view) live() []Ref {
 // describes its consequence.
 func (v *view) checkExplicit(s *found, rewind bool) (warning string, err error) {
 	for _, f := range v.found {
-		if f.meta != nil && v.wrote(f.ref) && slices.Contains(f.meta.Deletes, s.ref.Path) && !v.without.off(RefuseDeleted) {
+		// The attempt that has completed f may be paused, and may delete s after this attempt has verified it.
+		isDeletedByF := f.meta != nil && v.wrote(f.ref) && slices.Contains(f.meta.Deletes, s.ref.Path)
+		if isDeletedByF && !v.without.off(RefuseDeleted) {
 			return "", refuse("%s is being deleted by the completion of %s and may be missing files", s.ref, f.ref)
 		}
 	}
+	// The input of an open committable is not read again, so its output exists only in that transaction. Each case
+	// is a way in which another attempt may have aborted the transaction, or may yet abort it.
 	open := v.unproven(s)
+	isSuperseded := v.wrote(s.ref) && !v.isLive(s.ref)
 	switch {
 	case v.isOfLostLedger(s) && len(open) > 0:
 		if later := v.laterAttempt(s); later != nil {
@@ -158,7 +171,7 @@ func (v *view) checkExplicit(s *found, rewind bool) (warning string, err error) 
 		}
 	case !v.wrote(s.ref) && len(open) > 0 && !v.without.off(RefuseUnmarked):
 		return "", v.refuseUnmarked(s, open)
-	case v.wrote(s.ref) && !v.isLive(s.ref) && len(open) > 0 && !v.without.off(RefuseSuperseded):
+	case isSuperseded && len(open) > 0 && !v.without.off(RefuseSuperseded):
 		return "", refuse("%s is superseded: %s. It holds %s that may have been aborted: their output would be permanently lost", s.ref, v.whySuperseded(s), v.opts.describe(open))
 	}
 	if !v.exactlyOnce {
@@ -181,9 +194,15 @@ func (v *view) rolledBackBy(s *found) []Ref {
 	refs := slices.DeleteFunc(v.live(), func(r Ref) bool {
 		return r.Same(s.ref) || v.isAncestor(r, s.ref)
 	})
+	// The ids of another job say nothing about which snapshot is later.
+	isForeign := !v.wrote(s.ref) && s.ref.External
 	for _, f := range v.found {
-		unknown := f.meta == nil || v.running == 0
-		if unknown && (v.isLater(&f, s) || !v.wrote(s.ref) && s.ref.External) && !f.ref.Same(s.ref) {
+		// The ledger cannot judge an unreadable snapshot, nor any snapshot if it has no restored record.
+		mayBeLive := f.meta == nil || v.running == 0
+		if !mayBeLive || f.ref.Same(s.ref) {
+			continue
+		}
+		if v.isLater(&f, s) || isForeign {
 			refs = append(refs, f.ref)
 		}
 	}
@@ -195,7 +214,8 @@ func (v *view) rolledBackBy(s *found) []Ref {
 // the commit marker, a ledger record, or a descendant of s that no longer lists the committable.
 // Accepted losses are left out.
 func (v *view) unproven(s *found) map[string][]snapshot.Committable {
-	if s.committed || v.wrote(s.ref) && v.provesCommitted(s.ref) {
+	provenByRecord := v.wrote(s.ref) && v.provesCommitted(s.ref)
+	if s.committed || provenByRecord {
 		return nil
 	}
 	open := map[string][]snapshot.Committable{}
@@ -216,13 +236,16 @@ func (v *view) hasAcceptedLoss(s *found) bool {
 	})
 }
 
-// dropped reports whether a descendant of s no longer lists the committable.
+// dropped reports whether a descendant of s no longer lists the committable. That proves the commit, because each
+// snapshot lists all committables whose commit has not returned. A larger id does not suffice: an attempt that has
+// restored an older snapshot than s never had the committable.
 func (v *view) dropped(s Ref, op string, c snapshot.Committable) bool {
 	if v.without.off(ProveByLedger) {
 		return false
 	}
 	return slices.ContainsFunc(v.found, func(f found) bool {
-		later := v.isAncestor(s, f.ref) || v.without.off(ProveByDescent) && f.ref.ID > s.ID
+		laterByID := v.without.off(ProveByDescent) && f.ref.ID > s.ID
+		later := v.isAncestor(s, f.ref) || laterByID
 		return f.meta != nil && later && !lists(f.meta, op, c)
 	})
 }

@@ -36,6 +36,7 @@ func PutMarker(ctx context.Context, blobs storage.Blobs, dir string, s Ref, now 
 // marker, so a failure is only logged.
 func (a *Attempt) markRestored(ctx context.Context) {
 	v := a.view()
+	// The marker would state that the abandoned output is committed too.
 	if len(a.open) == 0 || v.hasAcceptedLoss(a.from.found) {
 		return
 	}

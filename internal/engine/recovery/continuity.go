@@ -16,7 +16,8 @@ func (h *history) followsStop(s *found) bool {
 // rewoundTo reports whether an attempt has restored s with --rewind.
 func (h *history) rewoundTo(s Ref) bool {
 	for _, r := range h.restored {
-		if r.Explicit && r.Request != nil && r.Request.Rewind && r.Snapshot != nil && r.Snapshot.Same(s) {
+		appliedRewind := r.Explicit && r.Request != nil && r.Request.Rewind
+		if appliedRewind && r.Snapshot != nil && r.Snapshot.Same(s) {
 			return true
 		}
 	}

@@ -57,7 +57,8 @@ type destinationCheck struct {
 
 func (c *destinationCheck) check(ctx context.Context, d Destination) error {
 	if d.Finder == nil {
-		if d.Table && c.hasRun() && (c.Restored == nil || c.rewinds()) {
+		dropsNewestState := c.Restored == nil || c.rewinds()
+		if d.Table && c.hasRun() && dropsNewestState {
 			c.warnOfObsoleteRows(d)
 		}
 		return nil
@@ -85,7 +86,8 @@ func (c *destinationCheck) check(ctx context.Context, d Destination) error {
 func (c *destinationCheck) judge(ctx context.Context, d Destination, out prior.Output) error {
 	goesBack := c.Fresh() || c.rewinds()
 	// A job that replaces another job states where its output continues.
-	replaces := c.startsEmpty() && (c.Reprocess.StartAt != nil || c.Reprocess.PublishFrom != nil)
+	hasStartTime := c.Reprocess.StartAt != nil || c.Reprocess.PublishFrom != nil
+	replaces := c.startsEmpty() && hasStartTime
 	switch {
 	case d.Table && (goesBack || c.startsEmpty()):
 		return c.judgeRows(ctx, d, out)
@@ -108,7 +110,8 @@ func (c *destinationCheck) judge(ctx context.Context, d Destination, out prior.O
 func (c *destinationCheck) judgeRows(ctx context.Context, d Destination, out prior.Output) error {
 	own := filter(out.Commits, c.isOwn)
 	later := last(filter(own, c.followsRestored))
-	untraced := len(own) == 0 && c.hasRun() && (out.IsEmpty == nil || c.leavesEarlyRelease())
+	mayLeaveNoTrace := out.IsEmpty == nil || c.leavesEarlyRelease()
+	untraced := len(own) == 0 && c.hasRun() && mayLeaveNoTrace
 	if later.Checkpoint == 0 && !untraced {
 		return nil
 	}

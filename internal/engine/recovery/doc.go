@@ -12,6 +12,33 @@
 // output, it returns [ErrRefused] with the user's choices. [Inspect], [Dispose] and [Prune] (inspect*.go)
 // make the same decision without writing to the ledger.
 //
+// # How an attempt chooses its snapshot
+//
+// The largest id alone does not decide. A paused attempt can store a checkpoint after a newer attempt has aborted its
+// transactions, and -s can go back past newer checkpoints. The ledger decides instead. The running attempt is the
+// newest attempt with a restored record. A snapshot is live if the running attempt wrote it or descends from it, and
+// is superseded otherwise (history.isLive).
+//
+// Without flags, recovery takes the largest id among the live checkpoints in the job's directory, the snapshot that
+// the running attempt restored, and the snapshot with which it stopped (view.candidates). If there is none, the job
+// begins with empty state. A job that has finished does not run again. If the chosen snapshot is corrupt, a job with
+// exactly-once sinks is refused, because an older snapshot would repeat committed output. Any other job falls back to
+// the next candidate, unless that loses acknowledged input (starter.resume).
+//
+// -s and --fresh replace that choice, once (starter.choose). They are refused if they could lose the uncommitted
+// output that a snapshot lists. With exactly-once sinks, -s also needs --rewind to go back past a live snapshot.
+//
+// # Why a crash during recovery is harmless
+//
+//  1. The claim fences earlier attempts, so they complete no checkpoint that the scan after it misses. It does not
+//     change which snapshots are live.
+//  2. The restored record fixes the choice. Until it exists, nothing is committed or aborted, so the next attempt is
+//     free to choose another snapshot.
+//  3. The sinks commit what the snapshot lists. The next attempt resumes from the same snapshot and repeats these
+//     commits, which are idempotent.
+//  4. The sinks abort all other transactions of earlier attempts. No live snapshot needs them, and their input is
+//     read again.
+//
 // # Order of calls
 //
 // For each attempt, a host does the following:
@@ -27,9 +54,7 @@
 //
 // # Invariants
 //
-//   - Without flags, recovery resumes only from a live snapshot: a snapshot that the
-//     newest attempt with a restored record wrote or descends from. All other snapshots
-//     are superseded, whatever their ids.
+//   - Without flags, recovery resumes only from a live snapshot.
 //   - Recovery commits nothing before its restored record is in the ledger.
 //   - A request (-s, --rewind, --fresh) is applied once. A supervisor may repeat it, but after a start
 //     without it, the same request is refused.

@@ -175,7 +175,11 @@ const (
 func Jobs(ctx context.Context, blobs storage.Blobs) (jobs []string, own bool, err error) {
 	seen := map[string]bool{}
 	ofJob := func(parts []string) bool {
-		return len(parts) == 2 && (parts[0] == LedgerName && IsRecord(parts[1]) || IsCheckpoint(parts[0]))
+		if len(parts) != 2 {
+			return false
+		}
+		isLedgerRecord := parts[0] == LedgerName && IsRecord(parts[1])
+		return isLedgerRecord || IsCheckpoint(parts[0])
 	}
 	err = blobs.List(ctx, "", func(name string, _ int64) error {
 		parts := strings.Split(name, "/")
@@ -303,7 +307,8 @@ func (s *starter) timeline(ctx context.Context) (*Timeline, error) {
 		t.WrittenAs = name
 	}
 	t.ExactlyOnceSinks = s.view.sinks()
-	s.ExactlyOnceSinks, s.view.exactlyOnce = len(t.ExactlyOnceSinks) > 0, len(t.ExactlyOnceSinks) > 0
+	s.ExactlyOnceSinks = len(t.ExactlyOnceSinks) > 0
+	s.view.exactlyOnce = s.ExactlyOnceSinks
 	t.Attempts = append(t.Attempts, s.view.timeline()...)
 	t.Losses = append(t.Losses, s.ledger.acceptedLosses()...)
 	var err error

@@ -65,7 +65,11 @@ func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Dire
 			return needed(job)
 		}
 	}
-	if home == "" || slices.ContainsFunc(dirs, func(d Directory) bool { return d.ReplacesHome || d.Jobs == nil && d.Blobs.String() == home }) {
+	coversHome := func(d Directory) bool {
+		isWholeHome := d.Jobs == nil && d.Blobs.String() == home
+		return d.ReplacesHome || isWholeHome
+	}
+	if home == "" || slices.ContainsFunc(dirs, coversHome) {
 		return nil
 	}
 	job, err := resumesInHome(ctx, o, home, path)

@@ -48,10 +48,10 @@ func (s *starter) reportLeftovers(from origin) {
 	now, count := s.ledger.history(), 0
 	for i := range s.view.found {
 		f := &s.view.found[i]
-		if !now.isLeftover(f) || from.found != nil && from.ref.Same(f.ref) {
-			continue
+		isRestored := from.found != nil && from.ref.Same(f.ref)
+		if now.isLeftover(f) && !isRestored {
+			count++
 		}
-		count++
 	}
 	if count > 0 {
 		s.Logger.Info("earlier runs have left checkpoints that the retention does not delete; "+

@@ -72,7 +72,7 @@ func (h *history) whySuperseded(f *found) string {
 		switch {
 		case from == nil:
 			return fmt.Sprintf("attempt %d started from scratch", cmp.Or(r.Attempt, attempt))
-		case from.Attempt < s.Attempt || from.Attempt == s.Attempt && from.ID < s.ID:
+		case from.precedes(s):
 			return fmt.Sprintf("attempt %d restored the older snapshot %s", r.Attempt, from)
 		case !h.continuesChain(r):
 			return fmt.Sprintf("attempt %d restored %s, which does not descend from it", r.Attempt, from)
@@ -87,10 +87,11 @@ func (h *history) whySuperseded(f *found) string {
 func (h *history) freshAfter(after int64) int64 {
 	for attempt := h.running; attempt > after; {
 		r := h.restoredOf(attempt)
+		appliedFresh := r.Explicit && r.Request != nil && r.Request.Fresh
 		switch {
 		case r.Snapshot != nil && r.Snapshot.Attempt < attempt:
 			attempt = r.Snapshot.Attempt
-		case r.Snapshot == nil && r.Explicit && r.Request != nil && r.Request.Fresh:
+		case r.Snapshot == nil && appliedFresh:
 			return attempt
 		default: // started from scratch without flags, perhaps after a --fresh that completed no snapshot
 			attempt--
@@ -125,8 +126,9 @@ func (s *starter) next(ctx context.Context, broken error) (NextStart, error) {
 	}
 	from, err := s.resume(ctx)
 	all := s.view.candidates()
+	failedToRead := err != nil && !errors.Is(err, ErrFinished) && !errors.Is(err, ErrRefused)
 	switch {
-	case err != nil && !errors.Is(err, ErrFinished) && !errors.Is(err, ErrRefused) && len(all) > 0 && all[0].ref.External:
+	case failedToRead && len(all) > 0 && all[0].ref.External:
 		return NextStart{Step: Undetermined, From: &all[0].ref, Reason: err.Error()}, nil
 	case err != nil:
 		return refusal(withScratchLoss(err, s.view.acknowledges()))

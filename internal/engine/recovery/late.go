@@ -54,7 +54,8 @@ func (a *Attempt) BrokenLateCheckpoints(ctx context.Context, l Listing) ([]Ref, 
 	var broken []Ref
 	for i := range v.found {
 		f := &v.found[i]
-		if f.meta == nil || f.meta.Kind == snapshot.Savepoint || !v.wrote(f.ref) || v.isLive(f.ref) {
+		isCheckpoint := f.meta != nil && f.meta.Kind != snapshot.Savepoint
+		if !isCheckpoint || !v.wrote(f.ref) || v.isLive(f.ref) {
 			continue
 		}
 		if has(l.Checkpoints[f.ref.ID], snapshot.MetadataName) && l.lacksFile(f) {

@@ -135,11 +135,15 @@ func (l *ledger) claim(ctx context.Context, fill func(h *history) (Record, error
 }
 
 // append appends a record of an attempt, or returns ErrFenced if the ledger has a newer claim.
+// The check and the write need not be atomic: a claim between them takes the record's number, and the check is
+// repeated. No record can therefore follow a newer claim.
 func (l *ledger) append(ctx context.Context, r Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
-		if err := l.stillNewestLocked(ctx, r.Attempt); err != nil && !(fenced(err) && l.without.off(FenceRecords)) {
+		err := l.stillNewestLocked(ctx, r.Attempt)
+		ignoresFence := fenced(err) && l.without.off(FenceRecords)
+		if err != nil && !ignoresFence {
 			return err
 		}
 		if taken, err := l.putLocked(ctx, r); err != nil || !taken {
@@ -194,7 +198,9 @@ func (l *ledger) stillNewestLocked(ctx context.Context, attempt int64) error {
 	if l.without.off(ConfirmKnownRecord) {
 		l.anchor = l.lastLocked()
 	}
-	if paused || l.countLocked() > known {
+	// The new records may belong to a ledger that has replaced this one since the anchor was read.
+	hasNewRecords := l.countLocked() > known
+	if paused || hasNewRecords {
 		replaced = l.checkAnchor(ctx, l.anchor)
 	}
 	if replaced != nil {

@@ -183,11 +183,13 @@ func (h *history) engineOwns(s Ref) bool {
 			if c.Same(s) {
 				claimed = max(claimed, attempt)
 			}
-		case c.Same(s) || h.wrote(*c) && h.descends(c.Attempt, c.ID, s):
+		case c.Same(s), h.wrote(*c) && h.descends(c.Attempt, c.ID, s):
 			named = max(named, attempt)
 		}
 	}
-	return claimed > named || named == 0 && h.wrote(s)
+	isHandedOver := claimed > named
+	isOwnAndNeverNamed := named == 0 && h.wrote(s)
+	return isHandedOver || isOwnAndNeverNamed
 }
 
 // finals returns the final snapshots that records name, newest first.
@@ -206,7 +208,9 @@ func (h *history) finals() []Ref {
 // except for accepted losses.
 func (h *history) provesCommitted(s Ref) bool {
 	r, ok := h.final[s.Attempt]
-	return slices.ContainsFunc(h.resolved, s.Same) || ok && r.Kind == StoppedRecord && r.Snapshot != nil && r.Snapshot.Same(s)
+	// A stopping record proves nothing, because it precedes the commits.
+	stoppedWith := ok && r.Kind == StoppedRecord && r.Snapshot != nil && r.Snapshot.Same(s)
+	return stoppedWith || slices.ContainsFunc(h.resolved, s.Same)
 }
 
 // largestID returns the largest snapshot id in the ledger.

@@ -59,7 +59,8 @@ func (l *ledger) expand(ctx context.Context) error {
 	if err := covered.readThroughLocked(ctx, l.base.Through); err != nil {
 		return err
 	}
-	l.base, l.records = summary{}, append(covered.records, l.records...)
+	l.base = summary{}
+	l.records = append(covered.records, l.records...)
 	return nil
 }
 

@@ -49,7 +49,11 @@ func (v *view) isOfLostLedger(s *found) bool {
 func (v *view) laterAttempt(s *found) (later *found) {
 	for i := range v.found {
 		f := &v.found[i]
-		if f.meta != nil && !f.ref.sameAttempt(s.ref) && (v.wrote(f.ref) || v.isLater(f, s)) {
+		if f.meta == nil || f.ref.sameAttempt(s.ref) {
+			continue
+		}
+		// The present ledger began after the lost one, so all its attempts are later.
+		if v.wrote(f.ref) || v.isLater(f, s) {
 			later = f
 		}
 	}

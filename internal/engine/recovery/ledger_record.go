@@ -158,6 +158,14 @@ func (a Ref) sameAttempt(b Ref) bool {
 	return a.Lineage != "" && a.Lineage == b.Lineage && a.Attempt == b.Attempt
 }
 
+// precedes orders the snapshots of one ledger by attempt, and then by id.
+func (a Ref) precedes(b Ref) bool {
+	if a.Attempt != b.Attempt {
+		return a.Attempt < b.Attempt
+	}
+	return a.ID < b.ID
+}
+
 // String returns the path, id and attempt, for messages.
 func (a Ref) String() string {
 	if a.Attempt == 0 {

@@ -121,7 +121,9 @@ func (h *history) attemptsToKeep(snapshots []Ref) map[int64]bool {
 	attempts := sortedKeys(h.claims)
 	for i := 1; i < len(attempts); i++ {
 		c, next := h.claims[attempts[i-1]], h.claims[attempts[i]]
-		if c.Storage != next.Storage || c.Job != next.Job || c.Lineage != next.Lineage && lastOfLineage[c.Lineage] != 0 {
+		changesLocation := c.Storage != next.Storage || c.Job != next.Job
+		endsUsedLineage := c.Lineage != next.Lineage && lastOfLineage[c.Lineage] != 0
+		if changesLocation || endsUsedLineage {
 			keep[c.Attempt] = true
 		}
 	}
@@ -143,7 +145,8 @@ func (h *history) relevant(snapshots []Ref) []Ref {
 // omits reports whether the summary has left out the attempt that wrote s.
 func (h *history) omits(s Ref) bool {
 	_, kept := h.claims[s.Attempt]
-	return !kept && s.Attempt >= 1 && s.Attempt <= h.summarized && h.claims.lineage(s.Lineage)
+	covered := s.Attempt >= 1 && s.Attempt <= h.summarized
+	return covered && !kept && h.claims.lineage(s.Lineage)
 }
 
 // needsOmitted reports whether judging the snapshots takes records that the

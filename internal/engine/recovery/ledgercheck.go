@@ -108,11 +108,13 @@ func (s *starter) unknownTo(ctx context.Context, h *history, listed Listing) ([]
 // snapshot. Snapshots from before a --fresh do not count, because the user chose to start from
 // scratch despite them.
 func (h *history) lacksAttemptOf(m *snapshot.Metadata) bool {
-	_, ok := h.restored[m.Attempt]
-	if m.Lineage == "" || ok && h.wrote(RefOf(m, "")) {
+	_, hasRestored := h.restored[m.Attempt]
+	isRecorded := hasRestored && h.wrote(RefOf(m, ""))
+	if m.Lineage == "" || isRecorded {
 		return false
 	}
-	return m.Lineage == h.lineage() || m.Ledger == h.id() && m.ID >= h.freshID
+	isOfLedgerSinceFresh := m.Ledger == h.id() && m.ID >= h.freshID
+	return m.Lineage == h.lineage() || isOfLedgerSinceFresh
 }
 
 // refuseLedger turns the error of a corrupt or newer ledger into a refusal. It returns other errors, which

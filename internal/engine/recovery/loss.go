@@ -73,6 +73,8 @@ func (e *LossError) Unwrap() []error { return []error{ErrRefused, e.cause} }
 // commitRestored commits the restored committables of all sinks. Permanently lost committables are
 // recorded in the ledger if --accept-loss names the snapshot, and cause a *LossError otherwise.
 func (a *Attempt) commitRestored(ctx context.Context, committers map[string]stage.Committer) error {
+	// A loss in one sink does not stop the commits of the others. Their transactions could expire while the user
+	// decides, and an accepted-loss record counts as the proof that all other committables are committed.
 	var losses []Loss
 	var causes []error
 	for _, op := range sortedKeys(a.open) {
@@ -81,7 +83,8 @@ func (a *Attempt) commitRestored(ctx context.Context, committers map[string]stag
 		if !definite {
 			return fmt.Errorf("commit the transactions in snapshot %s for sink %s: %w", a.RestoredDir, op, err)
 		}
-		losses, causes = append(losses, lost...), append(causes, err)
+		losses = append(losses, lost...)
+		causes = append(causes, err)
 		a.log.Info("restored committables committed", "sink", op, "count", len(a.open[op])-len(lost))
 	}
 	if err := a.checkLossesAccepted(ctx, losses, causes); err != nil || len(losses) == 0 {
@@ -189,7 +192,8 @@ func commitErrors(err error) (found []*connector.CommitError, all bool) {
 		all = true
 		for _, inner := range e.Unwrap() {
 			f, ok := commitErrors(inner)
-			found, all = append(found, f...), all && ok
+			found = append(found, f...)
+			all = all && ok
 		}
 		return found, all && len(found) > 0
 	}

@@ -33,11 +33,16 @@ func (s *starter) ownedCheckpoints(ctx context.Context) (ids []int64, elsewhere 
 	elsewhere = map[int64]Location{}
 	for _, r := range h.restored {
 		ref := r.Snapshot
-		if !r.Claim || ref == nil || !ref.External || here(*ref) || !h.engineOwns(*ref) || slices.Contains(ids, ref.ID) {
+		isClaimedExternal := r.Claim && ref != nil && ref.External
+		if !isClaimedExternal || here(*ref) {
+			continue
+		}
+		if !h.engineOwns(*ref) || slices.Contains(ids, ref.ID) {
 			continue
 		}
 		if t, ok := s.claimedAt(ctx, *ref); ok {
-			ids, elsewhere[ref.ID] = append(ids, ref.ID), t
+			ids = append(ids, ref.ID)
+			elsewhere[ref.ID] = t
 		}
 	}
 	slices.Sort(ids)
@@ -126,7 +131,8 @@ func (a *Attempt) AbandonedFiles(ctx context.Context, blobs storage.Blobs, job s
 	for _, name := range l.shared {
 		lineage, attempt, ok := snapshot.SharedWriter(name)
 		// Files written by the attempts of another ledger may still be in use.
-		if ok && attempt < before && h.lineageOf(attempt) == lineage && !a.SharedRefs.knows(name) {
+		isOfEarlierAttempt := ok && attempt < before && h.lineageOf(attempt) == lineage
+		if isOfEarlierAttempt && !a.SharedRefs.knows(name) {
 			left[name] = true
 		}
 	}

@@ -139,7 +139,8 @@ func (s *starter) withAlternatives(ctx context.Context, refusal error, refused *
 	var takes []string
 	for i := range s.view.found {
 		f := &s.view.found[i]
-		if f.meta == nil || refused != nil && f.ref.Same(refused.ref) || checkFiles(ctx, s.Blobs, f.ref.Path, f.meta) != nil {
+		isRefused := refused != nil && f.ref.Same(refused.ref)
+		if f.meta == nil || isRefused || checkFiles(ctx, s.Blobs, f.ref.Path, f.meta) != nil {
 			continue
 		}
 		if flags, _, err := s.view.flagsFor(f); err == nil {
@@ -167,7 +168,8 @@ func (s *starter) chooseWithoutFlags(ctx context.Context) (origin, error) {
 // rollbackChoice offers a rollback to the newest readable live snapshot before r.
 func (s *starter) rollbackChoice(r Ref) string {
 	for _, f := range slices.Backward(s.view.found) {
-		if f.meta == nil || f.ref.Same(r) || f.ref.Path == r.Path || f.ref.ID > r.ID || !s.view.isLive(f.ref) {
+		isOlder := !f.ref.Same(r) && f.ref.Path != r.Path && f.ref.ID <= r.ID
+		if f.meta == nil || !isOlder || !s.view.isLive(f.ref) {
 			continue
 		}
 		if _, err := s.view.checkExplicit(&f, true); err != nil {

@@ -123,7 +123,8 @@ func (t *Timeline) addRefusals(all []refusedStart) {
 	for i := range all {
 		n := all[i]
 		i := slices.IndexFunc(t.Attempts, func(a TimelineAttempt) bool {
-			return a.Attempt == n.Attempt && (a.Lineage == n.Lineage || n.Lineage == "") && a.Claimed.UnixMilli() <= n.Time
+			lineageMatches := a.Lineage == n.Lineage || n.Lineage == "" // Version 1 has no lineage.
+			return a.Attempt == n.Attempt && lineageMatches && a.Claimed.UnixMilli() <= n.Time
 		})
 		if i < 0 {
 			continue
@@ -138,7 +139,12 @@ func (t *Timeline) addRefusals(all []refusedStart) {
 	}
 	open := slices.ContainsFunc(t.Snapshots, func(s TimelineSnapshot) bool { return s.Next && len(s.Open) > 0 })
 	passed := func(a TimelineAttempt) bool { return a.Attempt > loss.Attempt && a.Chose && !refused[a.Attempt] }
-	if loss != nil && open && !(loss.Unknown && slices.ContainsFunc(t.Attempts, passed)) {
+	if loss == nil || !open {
+		return
+	}
+	// An unknown outcome may have become known, if a later attempt was not refused.
+	mayBeResolved := loss.Unknown && slices.ContainsFunc(t.Attempts, passed)
+	if !mayBeResolved {
 		t.Next.Last, t.Next.Reason = loss.Attempt, loss.Why
 	}
 }

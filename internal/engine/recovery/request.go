@@ -28,7 +28,8 @@ func NewRequest(restorePath string, rewind, fresh bool, nth int) RestoreRequest 
 // if it was not loaded.
 func (h *history) appliedBy(req RestoreRequest, names *Ref) (attempt int64) {
 	for _, r := range h.restored {
-		if r.Explicit && r.Request != nil && r.Request.flags() == req.flags() && r.restoredFrom(req, names) {
+		appliedSameFlags := r.Explicit && r.Request != nil && r.Request.flags() == req.flags()
+		if appliedSameFlags && r.restoredFrom(req, names) {
 			attempt = max(attempt, r.Attempt)
 		}
 	}
@@ -95,7 +96,8 @@ func withoutSecrets(place string) string {
 // equivalent path, or because names is the snapshot that it restored, without other edits.
 func (r Record) restoredFrom(req RestoreRequest, names *Ref) bool {
 	sameIdentity := names != nil && r.Snapshot != nil && r.Snapshot.Same(*names)
-	return r.Request.same(req) || sameIdentity && !r.Request.otherContent(req)
+	sameUnedited := sameIdentity && !r.Request.otherContent(req)
+	return r.Request.same(req) || sameUnedited
 }
 
 func directoryOf(place string) string {

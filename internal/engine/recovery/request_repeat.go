@@ -49,7 +49,8 @@ func (s *starter) repeat(ctx context.Context, applied int64, names *Ref) (origin
 		return origin{}, err
 	}
 	// Only a process that has run the job or has waited for it is known to belong to the run that has ended.
-	followsFinish := s.view.final[s.view.running].Outcome == Finished && (s.hasWaited() || s.ranLast(s.view.history))
+	belongsToRun := s.hasWaited() || s.ranLast(s.view.history)
+	followsFinish := s.view.final[s.view.running].Outcome == Finished && belongsToRun
 	switch {
 	case !carried:
 		return origin{}, s.refuseRepeat(applied, names, "the job was started without them since")
@@ -68,7 +69,8 @@ func (s *starter) repeat(ctx context.Context, applied int64, names *Ref) (origin
 // because a start with the request is refused after one without it.
 func (s *starter) isCarried(ctx context.Context, req RestoreRequest) (bool, error) {
 	overridden := s.view.restored[s.view.running].Overridden
-	if overridden != nil && overridden.same(req) || s.view.carriedBy(s.view.running).same(req) {
+	wasOverridden := overridden != nil && overridden.same(req)
+	if wasOverridden || s.view.carriedBy(s.view.running).same(req) {
 		return true, nil
 	}
 	// The summary may omit the attempts that decide.

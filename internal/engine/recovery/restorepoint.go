@@ -30,6 +30,8 @@ func (s *starter) prepare(ctx context.Context, a *Attempt) error {
 	if err := a.checkSinksPresent(committers); err != nil || !a.from.explicit {
 		return err
 	}
+	// The commits would find a loss too, but only after the restored record has moved the restore point. An attempt
+	// that resumes does not move it.
 	return a.inspect(ctx, committers)
 }
 
@@ -64,7 +66,9 @@ func (a *Attempt) checkSinkFormat(op string, committer stage.Committer) error {
 			"Start the job once with the previous type, and suspend it (no loss, no duplicates); then change the type",
 			a.starter.Job, a.starter.Blobs, a.from.ref, op)
 	}
-	if !snapshot.IsBuiltIn(stored) && !snapshot.IsBuiltIn(own) || stored.ID == own.ID && stored.Version <= own.Version {
+	bothCustom := !snapshot.IsBuiltIn(stored) && !snapshot.IsBuiltIn(own)
+	readsStored := stored.ID == own.ID && stored.Version <= own.Version
+	if bothCustom || readsStored {
 		return nil
 	}
 	if stored.ID == own.ID || a.Restored.IsNewer() {
@@ -106,7 +110,8 @@ func (a *Attempt) inspect(ctx context.Context, committers map[string]stage.Commi
 		if !definite {
 			return fmt.Errorf("ask sink %s about the transactions in snapshot %s: %w", op, a.RestoredDir, err)
 		}
-		losses, causes = append(losses, lost...), append(causes, err)
+		losses = append(losses, lost...)
+		causes = append(causes, err)
 	}
 	return a.checkLossesAccepted(ctx, losses, causes)
 }
@@ -125,7 +130,10 @@ func (s *starter) previousRestorePoint(from origin) (left *candidate, moved int6
 		v.history = s.ledger.before(moved)
 	}
 	all := v.candidates()
-	if len(all) == 0 || from.found != nil && all[0].ref.Same(from.ref) {
+	if len(all) == 0 {
+		return nil, 0
+	}
+	if from.found != nil && all[0].ref.Same(from.ref) {
 		return nil, 0
 	}
 	return &all[0], moved

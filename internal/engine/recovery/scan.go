@@ -151,7 +151,7 @@ func (s *starter) scan(ctx context.Context) error {
 func (s *starter) scanDirectory(ctx context.Context, id int64) (*found, error) {
 	files, dir := s.dirs[id], snapshot.CheckpointDir(s.Job, id)
 	if !has(files, snapshot.MetadataName) {
-		return nil, nil
+		return nil, nil // _metadata is written last and deleted first, so the other files are no snapshot.
 	}
 	meta, err := snapshot.Load(ctx, s.Blobs, dir)
 	f := &found{ref: Ref{ID: id, Path: dir}, meta: meta, err: err}
@@ -161,7 +161,7 @@ func (s *starter) scanDirectory(ctx context.Context, id int64) (*found, error) {
 	case missing(err):
 		return nil, nil // the previous attempt deleted it after the listing
 	case !unreadable(err):
-		return nil, err
+		return nil, err // The storage has failed. Skipping the directory could hide the newest checkpoint.
 	}
 	if has(files, snapshot.MarkerName) {
 		if f.committed, err = hasMarker(ctx, s.Blobs, dir, f.ref); err != nil {
@@ -222,9 +222,13 @@ func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error)
 	if err == nil {
 		err = s.verify(ctx, from)
 	}
-	if c.elsewhere == nil || err != nil && !corrupt(err) {
+	failedOtherwise := err != nil && !corrupt(err)
+	if c.elsewhere == nil || failedOtherwise {
 		return from, err
 	}
+	// The external snapshot has the same identity. If its kind differs, it is a savepoint that was made from this
+	// checkpoint and may hold edits. It therefore wins, and the checkpoint replaces it only if it is permanently gone
+	// or corrupt, not after a failure of its storage.
 	other, failed := s.loadVerified(ctx, candidate{ref: *c.elsewhere, named: true})
 	switch {
 	case failed == nil && (err != nil || other.meta.Kind != from.meta.Kind):

@@ -14,7 +14,8 @@ type Claimant struct {
 // process. The summary omits the claims of old attempts.
 func (h *history) knows(c Claimant) bool {
 	claim, listed := h.claims[c.Attempt]
-	return h.claimed >= c.Attempt && (!listed || claim.Process == c.Process)
+	isOfOtherProcess := listed && claim.Process != c.Process
+	return h.claimed >= c.Attempt && !isOfOtherProcess
 }
 
 // newClaim returns this attempt's claim, given the ledger's current history.
@@ -54,5 +55,8 @@ func (s *starter) newClaim(h *history) (Record, error) {
 
 // madeClaim reports whether a claim is of an earlier attempt of this process.
 func (o *StartOptions) madeClaim(c Record) bool {
-	return c.Process == o.Process && (o.Process != "" || c.Host == o.Host && c.PID == o.PID)
+	if o.Process != "" {
+		return c.Process == o.Process
+	}
+	return c.Process == "" && c.Host == o.Host && c.PID == o.PID
 }

@@ -57,21 +57,27 @@ func (s *starter) resume(ctx context.Context) (origin, error) {
 	var tried []unusable
 	for _, c := range s.view.candidates() {
 		from, err := s.loadVerified(ctx, c)
+		isGone := missing(err) || errors.Is(err, errReplaced)
 		switch {
 		case err == nil && len(tried) > 0 && s.view.acknowledgedLoss(from.found) != "":
 			return origin{}, s.refuseUnusable(ctx, tried[0].ref, tried[0].err)
 		case err == nil && from.ref.ID < s.view.receipt().ID:
+			// A newer snapshot has existed, and the source cannot read its records again.
 			return origin{}, s.refuseReceipt(ctx, s.view.receipt())
 		case err == nil:
 			for _, skipped := range tried {
 				s.Logger.Warn("the newest snapshot cannot be used; falling back to the previous one", "snapshot", skipped.ref.String(), "error", skipped.err)
 			}
 			return from, nil
-		case c.named && len(tried) == 0 && (missing(err) || errors.Is(err, errReplaced)):
+		case c.named && len(tried) == 0 && isGone:
+			// The ledger proves that the job has got this far, so an older snapshot or empty state would be a silent
+			// rollback.
 			return origin{}, s.refuseGone(c.ref, err)
 		case errors.Is(err, snapshot.ErrNewer):
+			// The snapshot is not corrupt. A fallback would supersede it, although a newer Weir can restore it.
 			return origin{}, s.refuseNewer(c.ref, err)
 		case !corrupt(err) && !errors.Is(err, errReplaced):
+			// A failure of the storage says nothing about the snapshot, and the next attempt may be able to read it.
 			return origin{}, err
 		case s.ExactlyOnceSinks:
 			return origin{}, s.refuseUnusable(ctx, c.ref, err)
@@ -141,7 +147,8 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 			return s.repeat(ctx, applied, &from.ref)
 		}
 		// Judging an old snapshot, or explaining a superseded one, takes the whole ledger.
-		if v := s.view; v.omits(from.ref) || v.wrote(from.ref) && !v.isLive(from.ref) {
+		isSuperseded := s.view.wrote(from.ref) && !s.view.isLive(from.ref)
+		if s.view.omits(from.ref) || isSuperseded {
 			if err := s.expandLedger(ctx); err != nil {
 				return origin{}, err
 			}
