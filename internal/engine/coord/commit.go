@@ -88,6 +88,7 @@ func (d *driver) commitNext(op string, s *sink) {
 			d.mu.Lock()
 			delete(d.mu.uncommitted, op)
 			d.mu.Unlock()
+			// Only now may a snapshot omit the committables. Recovery takes their absence for the proof of the commit.
 			d.pool.confirm(op)
 			d.commitNext(op, s)
 			took := d.now() - began

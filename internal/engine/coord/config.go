@@ -179,7 +179,8 @@ type Status struct {
 }
 
 func (c *Config) off() bool {
-	return c.Blobs == nil || c.Options.Dir == "" && c.Options.Interval == 0
+	onlySavepoints := c.Options.Dir == "" && c.Options.Interval == 0
+	return c.Blobs == nil || onlySavepoints
 }
 
 // savepointDir returns the parent directory and the name of savepoint id, which was requested at path.

@@ -45,7 +45,7 @@ type CoreOptions struct {
 
 const (
 	// maxUncommitted is the number of completed but uncommitted checkpoints at which periodic
-	// checkpoints pause.
+	// checkpoints pause. Each snapshot lists all their committables, and a stop must wait for all their commits.
 	maxUncommitted = 16
 	// retryPause is the delay in ms before a failed snapshot is retried.
 	retryPause = 1000
@@ -229,7 +229,8 @@ func (c *Core) handle(ev Event) {
 	}
 }
 
-// advance runs the steps that the last event or the current time has made possible.
+// advance runs the steps that the last event or the current time has made possible. expire precedes trigger, because
+// an expired checkpoint frees its slot. setTimer is last, because the other steps change what is due next.
 func (c *Core) advance() {
 	for _, step := range []func(){c.abandonRestore, c.expire, c.publishNext, c.restoreRegions, c.trigger,
 		c.finishCancel, c.finishWithoutSnapshot, c.setTimer} {
@@ -362,7 +363,9 @@ func (c *Core) fail(err error) {
 	if c.ended {
 		return
 	}
-	if s := c.stop; s != nil && s.barrier && s.phase >= stopRecording && !errors.Is(err, recovery.ErrFenced) {
+	// The user must learn that the snapshot of a failed stop exists. A fenced attempt cannot promise that a restart
+	// commits it, because the newer attempt may have superseded it.
+	if s := c.stop; s.isDurable() && s.barrier && !errors.Is(err, recovery.ErrFenced) {
 		err = &recovery.UncommittedError{ID: s.snapshot.id, Path: s.snapshot.path, Err: err}
 	}
 	c.replyAll(err)

@@ -9,7 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// publishNext publishes the oldest snapshot that all tasks have acknowledged.
+// publishNext publishes the oldest snapshot that all tasks have acknowledged. It publishes one snapshot at a time,
+// because the checkpoints that _metadata names for deletion depend on the outcome of the previous Publish.
 func (c *Core) publishNext() {
 	if c.publishing != nil {
 		return
@@ -19,6 +20,8 @@ func (c *Core) publishNext() {
 		return
 	}
 	p := c.pending[i]
+	// A commit that returns during the Publish is still listed in this _metadata, so the completion must not use the
+	// later value.
 	p.reusable = c.committed
 	if p.kind != snapshot.Savepoint {
 		p.deletes = c.deletable()
@@ -61,6 +64,8 @@ func (c *Core) onPublished(e Published) {
 	case PublishedFenced:
 		c.fail(e.Err)
 	case PublishedFailed:
+		// Only the response may have been lost, so recovery may restore p. Its files must stay until a later checkpoint
+		// has completed.
 		if p.kind != snapshot.Savepoint {
 			c.orphans = append(c.orphans, p.id)
 			c.subsume(p.id) // older checkpoints must not delete files or reuse transactions that p may list
@@ -81,8 +86,8 @@ func (c *Core) retryWithNextID(p *pending) {
 	c.abort(p, errIDTaken, true)
 	switch {
 	case p.stop || p.kind == snapshot.Final:
-		c.retryAt = c.now
-	case c.cancel == notCanceled && c.stop == nil && c.draining == nil && len(c.down) == 0:
+		c.retryAt = c.now // triggerStop sends the barrier again.
+	case !c.isEnding() && len(c.down) == 0:
 		c.send(&pending{kind: p.kind, native: p.native, early: p.early, path: p.path, tokens: tokens})
 	default:
 		c.reply(tokens, 0, errIDTaken)
@@ -97,9 +102,12 @@ func (c *Core) published(p *pending, committables int) {
 	}
 	switch s := c.stop; {
 	case s != nil && s.snapshot == p:
+		// The commits wait for the record; see stopping.
 		s.phase = stopRecording
 		c.do(Append{Kind: recovery.StoppingRecord, ID: p.id})
 	case p.kind == snapshot.Savepoint:
+		// Recovery does not resume from this savepoint. If it committed its output, a crash would restore the checkpoint
+		// before it and repeat that output. The next checkpoint commits instead; see followUpWanted.
 		c.unmarked = append(c.unmarked, p)
 		slices.SortFunc(c.unmarked, func(a, b *pending) int { return int(a.id - b.id) })
 		if committables == 0 {
@@ -147,7 +155,8 @@ func (c *Core) complete(p *pending) {
 	c.reply(p.tokens, p.id, nil)
 }
 
-// subsume aborts the pending checkpoints older than id.
+// subsume aborts the pending checkpoints older than id. Recovery prefers the larger id, and that checkpoint lists
+// their committables too. A savepoint continues, because a user waits for its files.
 func (c *Core) subsume(id int64) {
 	for _, p := range slices.Clone(c.pending) {
 		if p.id < id && p.kind != snapshot.Savepoint {

@@ -141,7 +141,9 @@ func (c *Core) hang() error {
 // AwaitRestore, and one during the restart of a region, because the other regions have output to commit.
 func (c *Core) abandonAt() (at int64, ok bool) {
 	s := c.stop
-	if s == nil || s.kind != snapshot.Final || s.awaitsRestore || c.openings.restoring == 0 || c.openings.notified {
+	isPlainSuspend := s != nil && s.kind == snapshot.Final && !s.awaitsRestore
+	inFirstRestore := c.openings.restoring != 0 && !c.openings.notified
+	if !isPlainSuspend || !inFirstRestore {
 		return 0, false
 	}
 	return s.began + suspendGrace, true

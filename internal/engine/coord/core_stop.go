@@ -8,8 +8,14 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// stopping is the state of a job that is ending. The steps are: the final snapshot, the stopping
-// record, the commits, the commit marker, the stopped record.
+// stopping is the state of a job that is ending. The steps are in this order:
+//
+//  1. The final snapshot.
+//  2. The stopping record. Recovery finds a savepoint only through this record. If the commits came first, a crash
+//     would restore the checkpoint before the savepoint, and repeat their output.
+//  3. The commits. After a crash, recovery restores the final snapshot and repeats them.
+//  4. The commit marker, which proves the commits to a job that does not have this ledger.
+//  5. The stopped record. It is last, because recovery neither commits nor marks a snapshot that this record names.
 type stopping struct {
 	kind snapshot.Kind
 	// barrier is true if the sources must stop at the barrier. It is false at the end of input,
@@ -49,6 +55,12 @@ const (
 	stopMarking
 	stopRecorded
 )
+
+// isDurable reports whether the final snapshot is published. s may be nil.
+func (s *stopping) isDurable() bool { return s != nil && s.phase >= stopRecording }
+
+// isEnding reports whether a stop, a drain or a cancel has begun.
+func (c *Core) isEnding() bool { return c.stop != nil || c.draining != nil || c.cancel != notCanceled }
 
 func (c *Core) beginStop(s *stopping) {
 	c.stop = s
@@ -109,7 +121,7 @@ const (
 // onCancel aborts the unpublished snapshots. It does nothing if the final snapshot is already
 // durable, because the job is then about to end.
 func (c *Core) onCancel() {
-	if c.cancel != notCanceled || c.stop != nil && c.stop.phase >= stopRecording {
+	if c.cancel != notCanceled || c.stop.isDurable() {
 		return
 	}
 	c.cancel = cancelCommitting
@@ -123,6 +135,7 @@ func (c *Core) onCancel() {
 	c.queue = nil
 	c.replyHeld(ErrCanceled)
 	for _, p := range slices.Clone(c.pending) {
+		// The _metadata of a Publish in progress may be durable already, so its files must not be discarded.
 		if p != c.publishing {
 			c.abort(p, ErrCanceled, true)
 		}

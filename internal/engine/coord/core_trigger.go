@@ -101,13 +101,16 @@ func (c *Core) followUpWanted() bool {
 			newest = p.id
 		}
 	}
-	return newest > 0 && !slices.ContainsFunc(c.uncommitted, func(id int64) bool { return id > newest }) &&
-		!slices.ContainsFunc(c.pending, func(p *pending) bool { return p.id > newest && p.kind != snapshot.Savepoint })
+	isLater := func(id int64) bool { return id > newest }
+	isLaterCheckpoint := func(p *pending) bool { return p.id > newest && p.kind != snapshot.Savepoint }
+	return newest > 0 && !slices.ContainsFunc(c.uncommitted, isLater) &&
+		!slices.ContainsFunc(c.pending, isLaterCheckpoint)
 }
 
 // expire fails the snapshots whose time is up.
 func (c *Core) expire() {
 	for _, p := range slices.Clone(c.pending) {
+		// A snapshot that all tasks have acknowledged may be in its Publish, which has a timeout of its own.
 		if len(p.waiting) == 0 || c.now < c.deadline(p) || c.ended {
 			continue
 		}
@@ -157,6 +160,7 @@ func (c *Core) failed(p *pending, reason error, discard bool) {
 		c.fail(recovery.WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason),
 			"the job has no checkpoints to resume from: start it from an earlier savepoint with -s, or from scratch"))
 	case p.stop && p.kind == snapshot.Savepoint:
+		// The sources have stopped at the barrier, so only a restart lets the job continue.
 		c.fail(recovery.WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason), "the job was not stopped: it restarts from its last checkpoint if its restart strategy permits"))
 	case p.stop && c.stop.failed():
 		c.fail(fmt.Errorf("the final snapshot failed %d times: %w", suspendTries, reason))

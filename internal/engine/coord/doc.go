@@ -22,11 +22,26 @@
 //  3. If the attempt fails, it calls [Coordinator.DiscardUnfinished]. [recovery.Fatal] and a
 //     [Restarter] decide whether another attempt follows.
 //
+// # The steps of a checkpoint
+//
+// Each step waits for the one before it, so that recovery can continue after a crash anywhere:
+//
+//  1. The tasks store their parts, and the sinks pre-commit. Without _metadata these files are no snapshot, so
+//     recovery restores the previous checkpoint and aborts the transactions.
+//  2. The driver writes _metadata, which lists the committables. Recovery may now restore the checkpoint, and then
+//     makes the commits itself.
+//  3. The driver reads the ledger (driver.store). A newer attempt claims the job before it lists the checkpoints, so
+//     either it sees this checkpoint, or this attempt sees the claim and ends. Only now is the checkpoint complete.
+//     An earlier commit could publish output that the newer attempt produces again.
+//  4. The sinks commit, and older checkpoints are deleted (Core.complete). Recovery repeats the commits.
+//  5. A later checkpoint that no longer lists the committables completes. Only then may the sinks reuse the
+//     names of those transactions, because until then recovery would commit them again.
+//
+// A savepoint ends at step 3 and waits for the commits of the next checkpoint. The last snapshot of a job has further
+// steps; see the type stopping.
+//
 // # Invariants
 //
-//   - A checkpoint is complete only when its _metadata is durable and the ledger, read
-//     afterwards, has no newer claim. So either a newer attempt sees the checkpoint, or
-//     the older attempt learns that it is fenced.
 //   - Only a completed checkpoint causes commits, or the deletion of older checkpoints (core_complete.go).
 //   - Every snapshot lists all committables up to its barrier whose commit has not
 //     returned, so recovery can commit them again.

@@ -141,7 +141,8 @@ func (b *barrier) files() []string {
 // takePacked removes the content of the snapshot's packs from the acknowledgements, and returns it.
 func (b *barrier) takePacked() (packed []snapshot.Packed) {
 	for task, ack := range b.acks {
-		packed, ack.Packed = append(packed, ack.Packed...), nil
+		packed = append(packed, ack.Packed...)
+		ack.Packed = nil
 		b.acks[task] = ack
 	}
 	return packed

@@ -33,14 +33,16 @@ func (p *progress) add(a Ack, after time.Duration) {
 		*p = progress{stages: map[string]StageProgress{}, stateBytes: map[string]int64{}, counted: map[string]bool{}}
 	}
 	s := p.stages[a.Task.Stage]
-	s.Acked = s.Acked + 1
-	s.Bytes = s.Bytes + a.Bytes
+	s.Acked++
+	s.Bytes += a.Bytes
 	s.Last = a.Task.Subtask
 	s.Freeze, s.Write = time.Duration(a.BarrierNanos), time.Duration(a.AsyncNanos)
 	s.Wait = max(after-s.Freeze-s.Write, 0)
 	p.stages[a.Task.Stage] = s
-	p.bytes, p.unchanged = p.bytes+a.Bytes, p.unchanged+a.Unchanged
-	p.asyncNanos, p.barrierNanos = p.asyncNanos+a.AsyncNanos, max(p.barrierNanos, a.BarrierNanos)
+	p.bytes += a.Bytes
+	p.unchanged += a.Unchanged
+	p.asyncNanos += a.AsyncNanos
+	p.barrierNanos = max(p.barrierNanos, a.BarrierNanos)
 
 	sizes := make(map[string]int64, len(a.Files))
 	for _, f := range a.Files {

@@ -62,6 +62,8 @@ func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata, pa
 	if err != nil && !errors.Is(err, storage.ErrExists) {
 		return PublishedFailed, fmt.Errorf("write %s/%s in %s: %w", b.dir, snapshot.MetadataName, b.blobs, err)
 	}
+	// This read must follow the write; see the package comment. It also precedes the verdict on a taken id, because
+	// the attempt that has used the id may be a newer one.
 	switch err := d.cfg.Attempt.StillNewest(ctx); {
 	case errors.Is(err, recovery.ErrFenced):
 		return PublishedFenced, err
@@ -71,6 +73,7 @@ func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata, pa
 		return PublishedTaken, errIDTaken
 	}
 	killpoint.Reach("metadata.reread")
+	// The receipt precedes the completion, at which sources acknowledge input that they cannot read again.
 	if err := d.cfg.Attempt.WriteReceipt(ctx, m); err != nil {
 		return PublishedFailed, err
 	}
@@ -197,6 +200,7 @@ func (d *driver) sweep(a Sweep) {
 			return
 		}
 		for _, id := range sortedKeys(l.Checkpoints) {
+			// From NextID on, a directory without _metadata may be a checkpoint of this attempt that is in progress.
 			if _, published := l.Checkpoints[id][snapshot.MetadataName]; published || id >= d.cfg.Attempt.NextID {
 				continue
 			}

@@ -103,7 +103,7 @@ func (a RestoreRegion) String() string {
 // onRegionFailed aborts every pending snapshot that is not being published. A snapshot published
 // later must not hold newer state of the region than the state that the region resumes from.
 func (c *Core) onRegionFailed(e RegionFailed) {
-	if c.stop != nil || c.draining != nil || c.cancel != notCanceled {
+	if c.isEnding() {
 		c.fail(e.Err)
 		return
 	}

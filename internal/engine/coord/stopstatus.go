@@ -28,7 +28,8 @@ type StopStatus struct {
 // stopStatus omits WaitsFor.
 func (d *driver) stopStatus() StopStatus {
 	c := d.core
-	d.stopRequested = d.stopRequested || c.draining != nil || c.stop != nil && c.stop.barrier
+	stopsAtBarrier := c.stop != nil && c.stop.barrier
+	d.stopRequested = d.stopRequested || c.draining != nil || stopsAtBarrier
 	return StopStatus{Requested: d.stopRequested || c.holdsStop(), Draining: c.draining != nil, Steps: d.steps}
 }
 
