@@ -22,7 +22,10 @@ import (
 //   - Recovery ends the remaining transactions, and publishes what each subtask's marker has not passed
 //     (copy_republish.go). It relies on the marker and not on the coordinator, which forgets an outcome after a week.
 //
-// docs/internals/format/kafka-write-ahead.md lists the steps, and the result of a crash in each.
+// A marker is in the same transaction as the records that it passes, also when a copy is published. After a crash
+// during recovery, the next recovery reads the marker, and so continues with the first segment that is not committed.
+//
+// sink_committer.go lists the steps of a commit, and docs/internals/format/kafka-write-ahead.md specifies the formats.
 
 // txnCopy locates the copy of a transaction and its marker.
 type txnCopy struct {

@@ -38,6 +38,8 @@ func (c *committer) commitWithCopies(ctx context.Context, committables []committ
 			return fmt.Errorf("kafka sink: Kafka has aborted transaction %s, or does not know its outcome; nothing is lost, because the next attempt publishes its copy; "+
 				"if this repeats, raise kafka.TransactionTimeout or find out why checkpoints are slow", failed[0])
 		}
+		// This is recovery, so no writer runs yet. The later checkpoints are published from their copies too, because
+		// the markers in their transactions would pass the missing records.
 		if err := c.republish(ctx, txns, slices.Concat(txns[:from], committed)); err != nil {
 			return err
 		}
@@ -59,6 +61,8 @@ func (c *committer) commitCheckpoint(ctx context.Context, txns []Transaction) (c
 		killpoint.Reach("commit.send")
 		// The job reports a commit that keeps failing, and no further warning is due, because nothing can be lost.
 		err := txnClient.commit(ctx, t, func(time.Duration, error) {})
+		// A lost or unknown transaction is a result, because its copy replaces it. After any other error, the transaction
+		// may still be open, and the next attempt repeats the commit.
 		if err != nil && !isLostOrUnknown(err) {
 			return fmt.Errorf("kafka sink: %w", err)
 		}

@@ -224,6 +224,7 @@ func endOfBatch(files []segmentlog.File, from int) (to int, records int64) {
 	var size int64
 	for to = from; to < len(files); to++ {
 		size += files[to].PlainSize()
+		// The first file is taken whatever its size, or the batch would be empty.
 		if to > from && size > defaultTransactionBytes {
 			break
 		}
@@ -243,6 +244,8 @@ func (r *republisher) confirmLoss(s *publishSession, lost error) error {
 // checkMarker returns a fatal error if the marker does not show which records of t are published.
 func (r *republisher) checkMarker(ctx context.Context, t Transaction, markedByOperator bool) error {
 	write := fmt.Sprintf("a record with the key %s to partition %d of topic %s", r.key, markerPartition, t.copy.markerTopic)
+	// A marker below that of the preceding transaction, which was committed, is not this job's newest marker. It
+	// cannot show whether t is published.
 	if r.marker < t.copy.previous {
 		return connector.Fatal(fmt.Errorf("kafka sink: Kafka does not confirm transaction %s, and its marker is %d, although the job has committed %d: "+
 			"the marker topic has lost records, or the brokers at %s are another cluster. The sink has kept its copy. "+

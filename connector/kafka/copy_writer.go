@@ -75,6 +75,7 @@ func (p *participant) finishCopy(ctx context.Context) (*txnCopy, error) {
 		return nil, explainMarkersOfCopies(markerTopic{name: topic}.explain(err))
 	}
 	killpoint.Reach("kafkacopy.marked")
+	// Once a checkpoint lists the transaction, its input is not read again, so the copy must be durable before that.
 	if err := w.log.Flush(ctx); err != nil {
 		return nil, fmt.Errorf("kafka sink: copy a transaction: %w", err)
 	}

@@ -13,6 +13,30 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
+// A sink with ExactlyOnce or TwoPhase writes one transaction per subtask and checkpoint. A transaction is committed
+// only after a completed checkpoint lists it, and that checkpoint also has the positions of the input. Recovery commits
+// what the restored checkpoint lists, aborts the other open transactions, and reads on from those positions. A crash
+// in any step therefore neither loses nor repeats a record:
+//
+//  1. The subtask produces its records (participant.Write). After a crash, no checkpoint lists the transaction, so the
+//     sweep aborts it and the input is read again. Consumers of committed records have seen nothing.
+//  2. At the barrier, the subtask waits until the brokers have all records, and passes the id, the producer id and the
+//     epoch to the checkpoint (participant.PreCommit). With ExactlyOnce, it also produces a marker, and waits until
+//     its copy of the records is durable. The transaction stays open. A crash has the result of step 1.
+//  3. The engine stores the checkpoint. If recovery restores it, step 4 follows. Otherwise step 1 applies.
+//  4. The committer commits with the stored producer id and epoch, so any process can do it (txnClient.commit). After
+//     a crash, recovery commits all listed transactions again, which has no effect on those that are committed.
+//  5. The committer confirms that the commit has reached all partitions (hangingCheck), and only then deletes the
+//     copy. After a crash, steps 4 and 5 are repeated. A committed transaction needs no copy for that.
+//  6. A later checkpoint that no longer lists the transaction completes. Only then does the subtask reuse the id,
+//     because the brokers remember only the last transaction of an id, and step 4 could not learn the outcome.
+//
+// Step 4 fails if the job was down for longer than the transaction timeout, because Kafka has then aborted the
+// transaction. ExactlyOnce publishes the copy instead; see copy.go. TwoPhase reports the loss, and recovery is refused.
+// A crash while step 5 repairs a commit can also need the user's decision; see hangingNote.
+//
+// WriteAhead has other steps; see publisher.
+
 // committer is the committer of a sink with ExactlyOnce or TwoPhase. It follows each committable and not the sink's
 // options, so a job can change between the two without a suspend.
 //
@@ -81,6 +105,7 @@ func (c *committer) Commit(ctx context.Context, committables []committable) erro
 	// All transactions are committed before any is confirmed, so that none times out while a partition has no leader.
 	written := c.partitionsOf(ctx, transactionsOf(committables))
 	c.coordinator.committed = nil
+	// A lost transaction does not stop the commits of the others, which must still be confirmed.
 	failed := c.twoPhase.Commit(ctx, committables)
 	_, err := c.hanging.confirm(ctx, written, kgo.TryCommit, c.coordinator.committed...)
 	return cmp.Or(err, failed)

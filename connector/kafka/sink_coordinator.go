@@ -75,6 +75,7 @@ func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.O
 	}
 	var open []twophase.Open[Transaction]
 	for _, t := range found {
+		// The state may have changed since the listing. In a Prepare state the outcome is decided, and needs no abort.
 		if t.State == "Ongoing" {
 			open = append(open, twophase.Open[Transaction]{Name: t.Name, Txn: t.Transaction})
 		}

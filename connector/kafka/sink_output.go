@@ -91,8 +91,11 @@ const (
 // hasDefaultBuffer is false if the user has sized the client's buffer, or lets the client hold records for longer.
 // A limit of the sink would then slow it down.
 func hasDefaultBuffer(cl *kgo.Client) bool {
-	return cl.OptValue(kgo.MaxBufferedRecords).(int64) == defaultBufferedRecords && cl.OptValue(kgo.MaxBufferedBytes).(int64) == 0 &&
-		cl.OptValue(kgo.ProducerLinger).(time.Duration) <= defaultLinger && !cl.OptValue(kgo.ManualFlushing).(bool)
+	hasDefaultSize := cl.OptValue(kgo.MaxBufferedRecords).(int64) == defaultBufferedRecords &&
+		cl.OptValue(kgo.MaxBufferedBytes).(int64) == 0
+	holdsLonger := cl.OptValue(kgo.ProducerLinger).(time.Duration) > defaultLinger ||
+		cl.OptValue(kgo.ManualFlushing).(bool)
+	return hasDefaultSize && !holdsLonger
 }
 
 // producerDefaults are the options of producing clients that kafka.Client may change.

@@ -83,7 +83,8 @@ func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*part
 		}
 	}
 	p.linger = txnLinger{interval: ctx.CheckpointInterval(), limit: o.chunks.limit}
-	p.endTxn, p.endTxnRead = o.targets.apis.endTxnVersion(), time.Now()
+	p.endTxn = o.targets.apis.endTxnVersion()
+	p.endTxnRead = time.Now()
 	return p, nil
 }
 
@@ -229,7 +230,8 @@ func (p *participant) writeChunk(txn Transaction, c *chunk) error {
 	p.warnIfOld(txn)
 	for i := range c.records {
 		if t := c.records[i].Topic; t != l.lastTopic {
-			l.topics[t], l.lastTopic = struct{}{}, t
+			l.topics[t] = struct{}{}
+			l.lastTopic = t
 		}
 	}
 	if p.copies != nil {
@@ -277,7 +279,7 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 	}
 	if l.producer == nil {
 		p.release()
-		return Transaction{}, false, nil
+		return Transaction{}, false, nil // All elements were skipped, so no transaction has begun.
 	}
 	if p.copies != nil {
 		var err error
@@ -285,6 +287,8 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 			return Transaction{}, false, err
 		}
 	}
+	// The client library initializes the id again to recover from some errors, which aborts the records so far. A
+	// checkpoint with the new identity would count those records as written.
 	wrote, _ := l.produced.producedBy()
 	id, epoch, err := l.client.ProducerID(ctx)
 	if err != nil {

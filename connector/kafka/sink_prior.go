@@ -152,7 +152,9 @@ func (s *commitSearch) commits() (all []prior.Commit) {
 		known := slices.Contains(s.Lineages, lineage)
 		// The progress of a lineage holds also if the sink has changed its topic, but the rows stay in the old topic.
 		isProgress := known && !s.Table
-		if isProgress || (known || v.Job == s.job) && v.mayConcern(s.topic) {
+		isOfJob := known || v.Job == s.job
+		isOutputInTopic := isOfJob && v.mayConcern(s.topic)
+		if isProgress || isOutputInTopic {
 			all = append(all, prior.Commit{Lineage: lineage, Checkpoint: v.Marker.Checkpoint(), Bounded: v.Bounded, Time: r.Timestamp})
 		}
 	}

@@ -196,7 +196,7 @@ func newWriter(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*writer, e
 	if err != nil {
 		return nil, err
 	}
-	pr.produced.identityMayChange = true // outside of transactions a new producer id is harmless
+	pr.produced.identityMayChange = true
 	if err := o.start(pr.client, featureSink); err != nil {
 		pr.close()
 		return nil, err

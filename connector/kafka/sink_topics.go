@@ -95,8 +95,11 @@ func (ts *targets) batchBytes(topic string) int32 {
 // brokers again, once per batch at most. A missing topic is not an error.
 func (ts *targets) get(name string, partition int32) (*target, error) {
 	t := ts.known[name]
-	if t != nil && (t.missing == nil && partition < t.partitions || t.checkedIn == ts.batch) {
-		return t, nil
+	if t != nil {
+		hasPartition := t.missing == nil && partition < t.partitions
+		if hasPartition || t.checkedIn == ts.batch {
+			return t, nil
+		}
 	}
 	partitions, missing, err := ts.lookUp(name, t == nil)
 	switch {

@@ -296,7 +296,10 @@ func (c *sourceConfig) openReader(ctx connector.ReaderContext, decode func(conne
 
 // reads reports whether the source's topics or pattern include a topic.
 func (c *sourceConfig) reads(topic string) bool {
-	return c.named[topic] || c.pattern != nil && c.pattern.MatchString(topic)
+	if c.named[topic] {
+		return true
+	}
+	return c.pattern != nil && c.pattern.MatchString(topic)
 }
 
 // readable returns the offset up to which the source's isolation level allows reading.

@@ -55,8 +55,9 @@ func decimalFields(values formatted, row reflect.Type) []string {
 
 func newConnectPart(ctx context.Context, c formatted, t reflect.Type, isJSON, isKey, fromDebezium bool) connectPart {
 	converts := isJSON && isBuiltIn(c)
+	ignoresPayload := !fromDebezium && converts && connectjson.Ignores(t, "payload")
 	p := connectPart{
-		fromDebezium: fromDebezium, converts: converts, unwraps: fromDebezium || converts && connectjson.Ignores(t, "payload"),
+		fromDebezium: fromDebezium, converts: converts, unwraps: fromDebezium || ignoresPayload,
 		ignoresEnvelope: connectjson.Ignores(t, "after"), ignoresDeleted: connectjson.Ignores(t, deletedMember),
 		registryJSON: c.Format().ID == "registry-json",
 	}
@@ -121,7 +122,8 @@ func (p *connectPart) marksDeletion(data []byte) bool {
 	if p.marks != nil {
 		return p.marks.MarksDeletion(data)
 	}
-	if !p.ignoresDeleted || p.json == nil && !p.registryJSON || !bytes.Contains(data, []byte(deletedMember)) {
+	isJSON := p.json != nil || p.registryJSON
+	if !p.ignoresDeleted || !isJSON || !bytes.Contains(data, []byte(deletedMember)) {
 		return false
 	}
 	if p.registryJSON {

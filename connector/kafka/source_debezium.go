@@ -65,6 +65,9 @@ func (d *debeziumDecoder[K, V]) decode(r *kgo.Record) (u connector.Upsert[K, V],
 	return u, err
 }
 
+// setsRow reports whether an op of Debezium is a creation, a read of its snapshot, or an update.
+func setsRow(op string) bool { return op == "c" || op == "r" || op == "u" }
+
 // decodeRow returns nil for a deletion.
 func (d *debeziumDecoder[K, V]) decodeRow(r *kgo.Record) (*V, error) {
 	record := d.value.unwrap(r.Value)
@@ -79,7 +82,7 @@ func (d *debeziumDecoder[K, V]) decodeRow(r *kgo.Record) (*V, error) {
 		return nil, fmt.Errorf("read the Debezium envelope: %w", err)
 	case event.Op == "d":
 		return nil, nil
-	case event.After == nil || event.Op != "c" && event.Op != "r" && event.Op != "u":
+	case event.After == nil || !setsRow(event.Op):
 		return nil, envelopeError(event.Op)
 	case suspect:
 		return event.After, d.value.unavailable.checkRow(event.After)

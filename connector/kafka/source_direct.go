@@ -123,11 +123,13 @@ func (f *fetcher) decodeChunk(r *activeSplit, b *fetch.Batches, into elementBatc
 		f.failDirect(err)
 		return 0, false, nil
 	}
-	if !limits.Whole && len(c.Values) > 0 && (!c.HasNil || f.decode.tombstones) {
+	acceptsAllValues := !c.HasNil || f.decode.tombstones
+	if !limits.Whole && len(c.Values) > 0 && acceptsAllValues {
 		if n, err = f.decodeMany(r, c.Values, c.Ends[0]-1, into); err != nil {
 			return 0, true, err
 		}
-		into.Times, into.Ends = append(into.Times, c.Times[:n]...), append(into.Ends, c.Ends[:n]...)
+		into.Times = append(into.Times, c.Times[:n]...)
+		into.Ends = append(into.Ends, c.Ends[:n]...)
 	}
 	if n < len(c.Values) {
 		if !limits.Whole {

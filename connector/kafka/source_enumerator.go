@@ -207,8 +207,11 @@ func isRecreated(was, is [16]byte) bool { return was != is && was != [16]byte{} 
 // failed handles a failed discovery. Once the source is running, a failure is only logged, unless a
 // topic is missing twice in a row.
 func (e *enumerator) failed(err error) error {
+	if !e.ready {
+		return fmt.Errorf("kafka source: %w", err)
+	}
 	missing := (*client.MissingTopicError)(nil)
-	if !e.ready || errors.As(err, &missing) && e.missedAgain(missing.Topics) {
+	if errors.As(err, &missing) && e.missedAgain(missing.Topics) {
 		return fmt.Errorf("kafka source: %w", err)
 	}
 	if e.ctx.Context().Err() == nil && !e.failing {

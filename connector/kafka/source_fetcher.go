@@ -211,7 +211,7 @@ func (f *fetcher) decodeRecords(r *activeSplit, records []*kgo.Record, into elem
 		}
 		rec := records[taken]
 		switch {
-		case r.ended() || r.Stop != NoStop && rec.Offset >= r.Stop:
+		case r.ended() || r.stopsBefore(rec.Offset):
 			r.Next = max(r.Next, r.Stop)
 			return len(records), nil
 		case rec.Offset < r.Next:
@@ -249,8 +249,10 @@ func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bo
 	}
 	f.values = f.values[:0]
 	for _, rec := range records[:min(len(records), cmp.Or(f.batchLimit, batchRecords)-len(into.Vals))] {
-		if rec.Offset < next || r.Stop != NoStop && rec.Offset >= r.Stop || rec.LeaderEpoch != epoch ||
-			rec.Attrs.IsControl() || rec.Value == nil && !f.decode.tombstones {
+		if rec.Offset < next || r.stopsBefore(rec.Offset) || rec.LeaderEpoch != epoch || rec.Attrs.IsControl() {
+			break
+		}
+		if rec.Value == nil && !f.decode.tombstones {
 			break
 		}
 		next = rec.Offset + 1

@@ -105,7 +105,8 @@ func (f *poller) scanGaps(ctx context.Context, leader int32, silent []*activeSpl
 // It does not advance if the response has records for the client to deliver.
 func (f *poller) skipGap(r *activeSplit, p *kmsg.FetchResponseTopicPartition) bool {
 	found, next := f.config.parseFetch(r.Split, r.emptyTo, p)
-	if found.Err != nil || next <= r.emptyTo || len(found.Records) > 0 && found.Records[0].Offset < r.Stop {
+	hasRecordsToDeliver := len(found.Records) > 0 && found.Records[0].Offset < r.Stop
+	if found.Err != nil || next <= r.emptyTo || hasRecordsToDeliver {
 		return false
 	}
 	r.emptyTo = next

@@ -109,7 +109,9 @@ func (e *enumerator) warnIfNotAwaited(s Split) {
 	if !e.started || s.Partition != 0 {
 		return
 	}
-	if load := jobcontext.From(e.ctx.Context()).Load; load == jobcontext.LoadRestored || load == jobcontext.LoadPending && e.ready {
+	load := jobcontext.From(e.ctx.Context()).Load
+	foundDuringLoad := load == jobcontext.LoadPending && e.ready
+	if load == jobcontext.LoadRestored || foundDuringLoad {
 		e.ctx.Logger().Warn("a new topic is not part of the initial load, so joins, views and table sinks do not wait for its backlog; "+
 			"to wait for a topic, read it with a source of its own, or start with --fresh", "topic", s.Topic)
 	}

@@ -115,7 +115,9 @@ func (a offsetChecker) policies(ctx context.Context, topics []string) (map[strin
 // reposition applies the MissingOffset policy to a split whose next offset does not exist. A split
 // that has been read to its end needs no valid offset.
 func (a offsetChecker) reposition(s Split, start, end, stable int64) (Split, error) {
-	if s.ended() && !s.startsAfterStop() || s.Next >= start && s.Next <= end {
+	readToEnd := s.ended() && !s.startsAfterStop()
+	offsetExists := s.Next >= start && s.Next <= end
+	if readToEnd || offsetExists {
 		return s, nil
 	}
 	to := start

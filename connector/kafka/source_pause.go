@@ -51,7 +51,8 @@ func (f *poller) hold(r *activeSplit, l fetched) {
 		return
 	}
 	l.detach()
-	r.held, r.heldBytes = append(r.held, l), r.heldBytes+size
+	r.held = append(r.held, l)
+	r.heldBytes += size
 	f.heldBytes += size
 }
 

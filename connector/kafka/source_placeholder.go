@@ -68,7 +68,8 @@ func newPlaceholder(text string) placeholder {
 	var varints, floats, doubles []byte
 	for _, b := range data {
 		n := int8(b) // Java's bytes have a sign.
-		numbers, varints = append(numbers, strconv.Itoa(int(n))), binary.AppendVarint(varints, int64(n))
+		numbers = append(numbers, strconv.Itoa(int(n)))
+		varints = binary.AppendVarint(varints, int64(n))
 		floats = binary.LittleEndian.AppendUint32(floats, math.Float32bits(float32(n)))
 		doubles = binary.LittleEndian.AppendUint64(doubles, math.Float64bits(float64(n)))
 	}

@@ -262,7 +262,8 @@ func (f *poller) countLagging() (n int64) {
 // of the broker, and so with a high watermark.
 func isCorrupt(p kgo.FetchPartition) bool {
 	_, answered := errors.AsType[*kerr.Error](p.Err)
-	return errors.Is(p.Err, kerr.CorruptMessage) || p.Err != nil && !answered && p.HighWatermark > 0
+	unreadableByClient := p.Err != nil && !answered && p.HighWatermark > 0
+	return errors.Is(p.Err, kerr.CorruptMessage) || unreadableByClient
 }
 
 func (f *poller) failCorrupt(r *activeSplit, p kgo.FetchPartition) {

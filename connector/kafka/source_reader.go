@@ -19,6 +19,10 @@ import (
 )
 
 // reader extends splitreader.Reader with offset commits to a consumer group.
+//
+// A checkpoint stores each split at the offset after its last emitted record, not after its last fetched record. The
+// job's state then holds the effect of exactly the records before that offset, and a restore fetches the others again.
+// A restored split does not use the group's offset, so a crash before the commit to the group loses nothing.
 type reader struct {
 	splitReader
 	ctx     connector.ReaderContext

@@ -66,6 +66,9 @@ func (s *Split) advanceTo(offset int64) {
 // ended reports whether the split has been read up to its stop offset.
 func (s Split) ended() bool { return s.Stop != NoStop && s.Next >= s.Stop }
 
+// stopsBefore reports whether the split ends before the record at an offset.
+func (s *Split) stopsBefore(offset int64) bool { return s.Stop != NoStop && offset >= s.Stop }
+
 // startsAfterStop reports whether the next offset is after the stop offset. Only a start position
 // can cause that.
 func (s Split) startsAfterStop() bool { return s.Stop != NoStop && s.Next > s.Stop }

@@ -70,7 +70,8 @@ func (t *tableReader) advance(p *tablePartition, now time.Time) (passed int64) {
 	if p.goal.offset == unknownOffset && !p.wasCurrent {
 		p.goal.offset = t.probe.initialEnd(p.partition())
 	}
-	if p.reach(p.goal, passed) || p.wasCurrent && p.goal.offset == unknownOffset {
+	reached := p.reach(p.goal, passed)
+	if reached || p.lacksNextGoal() {
 		p.goal = t.probe.lastEnd(p.partition())
 		p.reach(p.goal, passed)
 	}
@@ -85,6 +86,9 @@ func (p *tablePartition) reach(end endSample, passed int64) bool {
 	p.table.currentAt, p.wasCurrent = max(p.table.currentAt, end.at.UnixMilli()), true
 	return true
 }
+
+// lacksNextGoal reports whether a partition that has been current has no sample of its end to reach next.
+func (p *tablePartition) lacksNextGoal() bool { return p.wasCurrent && p.goal.offset == unknownOffset }
 
 // lateRange is a range of offsets that the table has read later than the retention allows.
 type lateRange struct {
@@ -138,7 +142,8 @@ func (t *tableReader) applyScan(ctx context.Context, late lateRange, lacks bool)
 	if !lacks {
 		p.table.checkedTo = max(p.table.checkedTo, late.to)
 		// A table that keeps up has always read further offsets when the next round begins.
-		if p.reach(p.goal, late.to) || p.wasCurrent && p.goal.offset == unknownOffset {
+		reached := p.reach(p.goal, late.to)
+		if reached || p.lacksNextGoal() {
 			p.goal = t.probe.lastEnd(p.partition())
 		}
 		return

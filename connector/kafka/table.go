@@ -116,7 +116,10 @@ func (d *partDecoder[T]) isJSON() bool { return d.json != nil }
 
 // isNull reports whether data is absent or the null of JSON, which would decode as the zero value.
 func (d *partDecoder[T]) isNull(data []byte) bool {
-	return data == nil || d.isJSON() && string(data) == "null"
+	if data == nil {
+		return true
+	}
+	return d.isJSON() && string(data) == "null"
 }
 
 // withID adds the schema id of a header to data.

@@ -200,6 +200,7 @@ func (e *txnClient) commit(ctx context.Context, t Transaction, warn func(age tim
 		case ctx.Err() != nil:
 			return fmt.Errorf("commit of transaction %s did not complete: %w", t, e.config.RetryError(ctx, cmp.Or(last, err)))
 		case isTxnEnded(err):
+			// The error does not show the outcome: an earlier request, even of another attempt, may have committed.
 			again, err := e.resolve(ctx, t, err)
 			if !again {
 				return err
@@ -348,7 +349,7 @@ const (
 // it in both protocols.
 func outcome(t Transaction, d kadm.DescribedTransaction) txnOutcome {
 	if d.ProducerID != t.ProducerID {
-		return outcomeUnknown
+		return outcomeUnknown // The state is that of another producer, and says nothing about t.
 	}
 	after := t.Epoch
 	if t.EndTxn >= endTxnV2 {

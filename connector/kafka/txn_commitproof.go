@@ -59,7 +59,8 @@ func (e *txnClient) writeCommitProof(ctx context.Context, t Transaction) error {
 	part := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 	part.Offset, part.Metadata = int64(t.Epoch), new(strconv.FormatInt(t.ProducerID, 10))
 	topic := kmsg.NewTxnOffsetCommitRequestTopic()
-	topic.Topic, topic.Partitions = t.Topics[0], append(topic.Partitions, part)
+	topic.Topic = t.Topics[0]
+	topic.Partitions = append(topic.Partitions, part)
 	req.Topics = append(req.Topics, topic)
 	err = e.retryRequest(ctx, "writing the kafka.Witness offset of a transaction", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
@@ -100,7 +101,8 @@ func (e *txnClient) hasCommitProof(ctx context.Context, t Transaction) bool {
 	topic := kmsg.NewOffsetFetchRequestGroupTopic()
 	topic.Topic, topic.Partitions = t.Topics[0], []int32{0}
 	group := kmsg.NewOffsetFetchRequestGroup()
-	group.Group, group.Topics = t.ID, append(group.Topics, topic)
+	group.Group = t.ID
+	group.Topics = append(group.Topics, topic)
 	req.Groups = append(req.Groups, group)
 	found := noIdentity
 	err := e.retryRequest(ctx, "reading the kafka.Witness offset of a transaction", func(ctx context.Context) error {

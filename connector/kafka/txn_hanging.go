@@ -91,6 +91,7 @@ func (h *hangingCheck) confirm(ctx context.Context, in kadm.TopicsSet, outcome k
 		if repairs > 0 && !delay.Wait(ctx) {
 			return repaired, fmt.Errorf("kafka sink: %s: %w", checkingPartitions, ctx.Err())
 		}
+		// Until the coordinators have written their control records, every transaction looks as if it were hanging.
 		described, err := h.awaitCoordinators(ctx, transactionalIDs(txns)...)
 		if err != nil {
 			return repaired, err
@@ -115,7 +116,8 @@ func (h *hangingCheck) confirm(ctx context.Context, in kadm.TopicsSet, outcome k
 					return repaired, err
 				}
 			}
-			hanging, repaired = append(hanging, t), true
+			hanging = append(hanging, t)
+			repaired = true
 			if t.EndTxn >= endTxnV2 && described[t.ID].ProducerEpoch != t.Epoch {
 				t.Epoch++ // The commit has raised the epoch.
 			}
@@ -151,7 +153,10 @@ func (h *hangingCheck) confirmLastCommit(ctx context.Context, id string, topics 
 	// The open records may belong to the next transaction of a process that is still running. That
 	// process has then confirmed the commit itself.
 	described, err = h.awaitCoordinators(ctx, id)
-	if now := described[id]; err == nil && now.State == last.State && now.ProducerEpoch == last.ProducerEpoch && now.StartTimestamp == last.StartTimestamp {
+	now := described[id]
+	unchanged := now.State == last.State && now.ProducerEpoch == last.ProducerEpoch &&
+		now.StartTimestamp == last.StartTimestamp
+	if err == nil && unchanged {
 		_, err = h.confirm(ctx, open.of(t), kgo.TryCommit, t)
 	}
 	return err

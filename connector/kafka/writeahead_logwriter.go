@@ -50,7 +50,8 @@ func (w *logWriter) Write(vals []opaque, times []int64) error {
 	w.records, w.timestamps = w.records[:0], w.timestamps[:0]
 	for i := range c.records {
 		r := &c.records[i]
-		w.records, w.timestamps = append(w.records, r), append(w.timestamps, timestampOf(r))
+		w.records = append(w.records, r)
+		w.timestamps = append(w.timestamps, timestampOf(r))
 	}
 	return w.Writer.Write(w.records, w.timestamps)
 }

@@ -80,7 +80,11 @@ func (s *markerSearch) add(r *kgo.Record) bool {
 	case r.Attrs.IsControl():
 		last := s.open[r.ProducerID]
 		delete(s.open, r.ProducerID)
-		if last != nil && string(r.Key) == commitControlKey && (s.committed == nil || last.Offset > s.committed.Offset) {
+		if last == nil || string(r.Key) != commitControlKey {
+			break
+		}
+		// A record outside the transaction, such as an operator's, may have followed last before the commit.
+		if s.committed == nil || last.Offset > s.committed.Offset {
 			s.committed = last
 		}
 	case string(r.Key) != s.key:

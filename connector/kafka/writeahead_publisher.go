@@ -17,6 +17,11 @@ import (
 // Kafka cannot compare and set a marker, so the publisher relies on fencing. All processes use the
 // same transactional id for a key, and each reads the marker after it has initialized the id. A
 // transaction can therefore commit only if no other process has published since that read.
+//
+// The records are durable in the log before their checkpoint completes, and stay there until the marker has passed
+// them. A batch and its marker are one transaction, so a crash commits both or neither. The next process initializes
+// the id, which ends that transaction, and continues after the marker that it then reads. An expired transaction
+// therefore loses nothing either.
 type publisher struct {
 	committer connector.CommitterContext
 	config    *sinkConfig

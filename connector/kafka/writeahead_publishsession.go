@@ -96,6 +96,7 @@ func (s *publishSession) connect() error {
 func (s *publishSession) claim(key markerKey) (err error) {
 	s.closeProducer()
 	ctx, id := s.ctx.Context(), writeAheadID(s.config.prefix, key)
+	// This comes first, because the initialization erases the outcome that a hanging commit needs for its repair.
 	if err := s.hanging.confirmLastCommit(ctx, id, s.topics); err != nil {
 		return err
 	}
@@ -112,6 +113,7 @@ func (s *publishSession) claim(key markerKey) (err error) {
 	if repaired {
 		return s.claim(key) // A new epoch fences delayed requests of the repair.
 	}
+	// The marker is read last. Until the fencing and the repairs are done, its outcome can still change.
 	var search markerSearch
 	if s.marker, search, err = s.markers.read(ctx, key); err != nil {
 		return err
@@ -140,12 +142,14 @@ func (s *publishSession) publish(batch encodedBatch, marker writeahead.Marker) e
 	txn := s.transaction()
 	var written kadm.TopicsSet
 	if err == nil {
+		// The brokers forget the partitions of a transaction when it ends.
 		written = s.hanging.partitions(s.ctx.Context(), txn)
 		killpoint.Reach("kafkalog.produced")
 		err = s.commit()
 	}
 	if err != nil {
 		err = s.addRemedy(err)
+		// A commit whose response was lost may have succeeded. The next claim learns that from the marker.
 		s.abort()
 		return err
 	}
@@ -306,7 +310,9 @@ func (s *publishSession) beginNext() bool {
 	ctx, cancel := context.WithTimeout(s.producer.produced.ctx, client.RequestTimeout)
 	defer cancel()
 	now, err := s.currentIdentity(ctx)
-	if step := int(now.epoch) - int(s.identity.epoch); err != nil || now.id != s.identity.id || step < 0 || step > 1 {
+	step := int(now.epoch) - int(s.identity.epoch)
+	followsOwnCommit := now.id == s.identity.id && step >= 0 && step <= 1
+	if err != nil || !followsOwnCommit {
 		return false
 	}
 	s.identity = now

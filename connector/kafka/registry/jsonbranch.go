@@ -112,7 +112,10 @@ type branchFinder struct {
 // add adds the types for which b stands. If b has no title, its type is named by outerTitle, which is the title of a
 // schema that stands only for b, or else by refName.
 func (f *branchFinder) add(b jsonBranch, outerTitle, refName string) {
-	if isNull(b.node) || b.title == "" && f.addBehind(b, outerTitle) {
+	if isNull(b.node) {
+		return
+	}
+	if b.title == "" && f.addBehind(b, outerTitle) {
 		return
 	}
 	b.title = cmp.Or(b.title, outerTitle, refName)

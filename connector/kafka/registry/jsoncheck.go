@@ -143,7 +143,11 @@ func checkWritten(node jsonSchema, t reflect.Type) error {
 	listed, _ := node["properties"].(jsonSchema)
 	for _, name := range slices.Sorted(maps.Keys(written)) {
 		have, want := jsonTypes(written[name]), jsonTypes(listed[name])
-		if len(have) > 0 && len(want) > 0 && !slices.Contains(want, have[0]) && (have[0] != "integer" || !slices.Contains(want, "number")) {
+		if len(have) == 0 || len(want) == 0 {
+			continue
+		}
+		integerAsNumber := have[0] == "integer" && slices.Contains(want, "number")
+		if !slices.Contains(want, have[0]) && !integerAsNumber {
 			return fmt.Errorf("%s writes property %s as %s, but the schema requires %s", t, printable.Excerpt(name), have[0], printable.Excerpt(strings.Join(want, " or ")))
 		}
 	}

@@ -71,7 +71,8 @@ func jsonSchemaOf(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
 // MarshalText with a pointer receiver is called depends on where the value is.
 func hasJSONMarshaler(t reflect.Type) bool {
 	p, text := reflect.PointerTo(t), reflect.TypeFor[encoding.TextMarshaler]()
-	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(text) && !t.Implements(text)
+	onlyPointerHasText := p.Implements(text) && !t.Implements(text)
+	return p.Implements(reflect.TypeFor[json.Marshaler]()) || onlyPointerHasText
 }
 
 // hasMessageMembers reports whether the struct t is or embeds an opaque Protobuf message, whose members are not its

@@ -116,7 +116,7 @@ func parseOptions(opts []Option) (c config, err error) {
 		}
 	}
 	switch {
-	case c.latest && c.id != nil || c.selectsSchema() && c.schema != "":
+	case c.latest && c.id != nil, c.selectsSchema() && c.schema != "":
 		err = errors.New("registry.Schema, registry.UseLatest and registry.UseID each set the schema to write with; pass only one of them")
 	case c.perRecord && c.subject != "":
 		err = errors.New("registry.Subject and a strategy such as registry.RecordNameStrategy each set the subject; " +

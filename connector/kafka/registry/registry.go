@@ -81,7 +81,8 @@ type fetch struct {
 func (r *Registry) schema(by caller, id schemaID) (*avroread.Schema, error) {
 	r.mu.Lock()
 	f := r.fetches[id]
-	if f == nil || f.failed() && !r.now().Before(f.until) {
+	failureExpired := f != nil && f.failed() && !r.now().Before(f.until)
+	if f == nil || failureExpired {
 		if len(r.fetches) >= maxUnknown {
 			maps.DeleteFunc(r.fetches, func(_ schemaID, f *fetch) bool { return f.failed() })
 		}

@@ -67,7 +67,9 @@ func decodeAfterHeader(
 	result := first
 	for _, data := range candidates {
 		id, _, err := parseSchemaID(data)
-		if err != nil || !id.isGUID && (id.number == 0 || id.number > math.MaxInt32) {
+		numberInRange := id.number != 0 && id.number <= math.MaxInt32
+		isPlausible := id.isGUID || numberInRange
+		if err != nil || !isPlausible {
 			continue
 		}
 		if isValid(src) {
@@ -150,7 +152,9 @@ func (r *Registry) schemaByID(ctx context.Context, id schemaID) (sr.Schema, erro
 	s, err := r.client.SchemaByGUID(ctx, id.String())
 	if answer, ok := errors.AsType[*sr.ResponseError](err); ok && isNotFound(err) && !sr.IsNotFoundError(answer.ErrorCode) {
 		// A wrong URL gives the same answer, and must not cause records to be skipped.
-		if _, err = r.client.SchemaByID(ctx, 1); err == nil || errors.As(err, &answer) && sr.IsNotFoundError(answer.ErrorCode) {
+		_, err = r.client.SchemaByID(ctx, 1)
+		registryLacksID := errors.As(err, &answer) && sr.IsNotFoundError(answer.ErrorCode)
+		if err == nil || registryLacksID {
 			err = errNoGUIDs
 		}
 	}

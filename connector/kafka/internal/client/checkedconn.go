@@ -106,7 +106,8 @@ func (c *checkedConn) Write(request []byte) (int, error) {
 // check asks for the id before a request with the key, and returns the error of admit.
 func (c *checkedConn) check(key kmsg.Key) error {
 	// After the first version of SASLHandshake, the login continues without the framing of requests.
-	if key == kmsg.SASLHandshake || key == kmsg.Produce && c.unacknowledged {
+	isUnacknowledgedProduce := key == kmsg.Produce && c.unacknowledged
+	if key == kmsg.SASLHandshake || isUnacknowledgedProduce {
 		c.endCheck()
 		return nil
 	}
@@ -149,7 +150,8 @@ func (c *checkedConn) continuesHandshake(key kmsg.Key, version int16) bool {
 		c.versionsAnswer, c.versionsAsked = []byte{}, version
 		return true
 	}
-	return key == kmsg.SASLAuthenticate || key == kmsg.SASLHandshake && version > 0
+	beginsFramedLogin := key == kmsg.SASLHandshake && version > 0
+	return key == kmsg.SASLAuthenticate || beginsFramedLogin
 }
 
 // parseVersions returns the versions in a whole response to ApiVersions, or nil if it is a refusal or is invalid.

@@ -91,7 +91,8 @@ func (d dialer) dialAndProbe(ctx context.Context, network, address string) (net.
 	// not wait for a silent server a second time.
 	err = d.probe(ctx, address)
 	failure, _ := errors.AsType[net.Error](err)
-	if errors.As(err, new(otherClusterError)) || failure != nil && failure.Timeout() {
+	timedOut := failure != nil && failure.Timeout()
+	if errors.As(err, new(otherClusterError)) || timedOut {
 		_ = conn.Close() // It has carried nothing.
 		return nil, err
 	}

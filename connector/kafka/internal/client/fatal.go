@@ -51,13 +51,15 @@ func (c *Config) Refused(err error) error {
 // code, the TLS or SASL handshake was rejected, or the client is closed.
 func IsPermanent(err error) bool {
 	answer := (*kerr.Error)(nil)
-	return errors.As(err, &answer) && !answer.Retriable || HandshakeRemedy(err) != "" || errors.Is(err, kgo.ErrClientClosed)
+	refusedByBroker := errors.As(err, &answer) && !answer.Retriable
+	return refusedByBroker || HandshakeRemedy(err) != "" || errors.Is(err, kgo.ErrClientClosed)
 }
 
 // IsPermanentTxnError reports whether retrying a transactional request cannot help. Unlike
 // IsPermanent, it treats CONCURRENT_TRANSACTIONS as retriable.
 func IsPermanentTxnError(err error) bool {
-	return IsPermanent(err) && !errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, connector.ErrFatal)
+	permanent := IsPermanent(err) && !errors.Is(err, kerr.ConcurrentTransactions)
+	return permanent || errors.Is(err, connector.ErrFatal)
 }
 
 // MissingTopicError names topics that do not exist.

@@ -73,7 +73,8 @@ func (c *cluster) hasStrayedLocked(address string) bool {
 	// The configured servers define the cluster, but not one of them alone while another address may still lead to it.
 	// A server that has failed before this address was refused may have returned since.
 	mayAnswer := func(other string) bool {
-		return other != address && !c.refused[other] && (!c.down[other] || !c.refused[address])
+		countsAsDown := c.down[other] && c.refused[address]
+		return other != address && !c.refused[other] && !countsAsDown
 	}
 	return slices.ContainsFunc(c.answering, mayAnswer) || slices.ContainsFunc(c.configured, mayAnswer)
 }

@@ -205,7 +205,8 @@ func (c *cluster) noteFailure(from *member, address string, advertised bool) (re
 			c.reseedLocked(m)
 			reseeded = append(reseeded, m)
 		}
-		if m.connected && (wasAnswering || advertised && m == from) {
+		missedAdvertised := advertised && m == from
+		if m.connected && (wasAnswering || missedAdvertised) {
 			outdated = append(outdated, m)
 		}
 	}

@@ -135,7 +135,8 @@ func (b *Batches) add(src []byte, aborted abortedTransactions) error {
 		next.count = 0
 		next.codec = kgo.CodecNone
 	}
-	b.list, b.end = append(b.list, next), next.end
+	b.list = append(b.list, next)
+	b.end = next.end
 	return nil
 }
 

@@ -200,7 +200,8 @@ func (d *Direct) Poll(ctx context.Context) ([]*Batches, error) {
 		p.Next, p.lag = b.end, max(0, b.Readable-b.end)
 		if !b.Done() {
 			d.order.served(partition{b.Topic, b.Partition}, b.wire)
-			taken, r.largest = append(taken, b), max(r.largest, b.largest)
+			taken = append(taken, b)
+			r.largest = max(r.largest, b.largest)
 		}
 	}
 	d.askIdleLeaders()
@@ -249,7 +250,8 @@ func (d *Direct) inOrder(parts []*directPartition) []*directPartition {
 		if lag[p.Topic] == nil {
 			lag[p.Topic] = map[int32]int64{}
 		}
-		lag[p.Topic][p.Partition], numbers[p.Topic] = p.lag, append(numbers[p.Topic], p.Partition)
+		lag[p.Topic][p.Partition] = p.lag
+		numbers[p.Topic] = append(numbers[p.Topic], p.Partition)
 	}
 	topics, numbers := d.order.order(lag, slices.Collect(maps.Keys(numbers)), numbers)
 	parts = parts[:0]

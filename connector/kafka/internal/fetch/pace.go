@@ -59,15 +59,17 @@ func (p *pace) read(broker int32, bytes int64, took time.Duration, complete bool
 	defer p.mu.Unlock()
 	b := p.brokerLocked(broker)
 	inTime := int64(min(float64(bytes)*float64(p.maxWait+p.overhead/5)/float64(max(took, 1)), defaultFetchBytes))
+	tooSlow := took > p.maxWait+p.overhead/2
 	switch {
-	case took > p.maxWait+p.overhead/2:
+	case tooSlow:
 		b.limit = max(min(b.limit, inTime), minPace)
 	case complete && !now.Before(b.throttledUntil):
 		// The steps are bounded, because a link may pass a short burst above its rate.
 		b.limit = max(b.limit, min(inTime, max(2*b.limit, 8*bytes)))
 	}
+	wasCutOff := bytes > 0 && !complete
 	switch {
-	case took > p.maxWait+p.overhead/2 && (bytes >= minPace || bytes > 0 && !complete):
+	case tooSlow && (bytes >= minPace || wasCutOff):
 		b.extension = max(b.extension, min(3*took, maxExtension))
 	case complete:
 		b.extension /= 2

@@ -61,7 +61,8 @@ func (m *message) find(src []byte) (found, rival *message, size int, err error) 
 	for range count {
 		index, n := binary.Varint(src[size:])
 		withEntries, withoutEntries = withEntries.child(index, true), withoutEntries.child(index, false)
-		if n <= 0 || withEntries == nil && withoutEntries == nil {
+		namesNoMessage := withEntries == nil && withoutEntries == nil
+		if n <= 0 || namesNoMessage {
 			return nil, nil, 0, errIndexes
 		}
 		size += n

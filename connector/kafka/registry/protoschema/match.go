@@ -50,10 +50,11 @@ func (c matcher) message(name string, m protoreflect.MessageDescriptor) error {
 		f := m.Fields().Get(i)
 		own := c.own.Types[string(m.FullName())][int32(f.Number())]
 		other, ok := c.schema.shape.Types[name][int32(f.Number())]
+		kindDiffers := other.Kind != "" && other.Kind != own.Kind
 		switch oneof, shared := oneofs[other.Oneof]; {
 		case !ok:
 			return fmt.Errorf("the schema lacks field %s (number %d)", f.FullName(), f.Number())
-		case other.Kind != "" && other.Kind != own.Kind || other.Repeated != own.Repeated || other.Map != own.Map:
+		case kindDiffers || other.Repeated != own.Repeated || other.Map != own.Map:
 			return fmt.Errorf("field %s is %s, but %s in the schema", f.FullName(), own, printable.Excerpt(other.String()))
 		case other.Oneof != 0 && shared && (oneof == 0 || oneof != own.Oneof):
 			return fmt.Errorf("field %s shares a oneof with another field only in the schema", f.FullName())
