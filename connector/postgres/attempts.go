@@ -21,7 +21,8 @@ func attemptRows(o owner) (keys []string, attempts []int64) {
 	keys, attempts = []string{attemptKey(o.Lineage())}, []int64{o.Attempt()}
 	if committer, ok := o.(connector.CommitterContext); ok {
 		for _, f := range committer.FormerLineages() {
-			keys, attempts = append(keys, attemptKey(f.Lineage)), append(attempts, f.LastAttempt+1)
+			keys = append(keys, attemptKey(f.Lineage))
+			attempts = append(attempts, f.LastAttempt+1)
 		}
 	}
 	return keys, attempts

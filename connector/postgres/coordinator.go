@@ -13,6 +13,19 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 )
 
+// A TwoPhaseSink commits a transaction only after a completed checkpoint lists it, so a crash in any step neither
+// loses nor repeats a row:
+//
+//  1. The subtask writes its rows into an open transaction. After a crash, the server rolls it back, and the input is
+//     read again.
+//  2. At the barrier, the subtask adds a proof to the marker table and prepares the transaction, which then outlives
+//     the connection (participant.PreCommit). Unless the restored checkpoint lists it, the sweep rolls it back.
+//  3. The checkpoint completes, and the coordinator sends COMMIT PREPARED. After a crash, recovery sends it again. The
+//     server gives the same error for a committed transaction as for one that was rolled back. The proof is visible
+//     only after a commit, so it distinguishes the two (coordinator.outcome).
+//
+// The other exactly-once sinks prepare no transaction; see publisher.
+
 // coordinator ends prepared transactions. It has its own connection, so a writer that waits for the
 // locks of a prepared transaction does not delay the commit.
 type coordinator struct {
@@ -91,7 +104,11 @@ func explainEnd(t Transaction, err error) error {
 // checkLast detects after a reconnect that the server has lost commits. A server that has the last
 // commit has all earlier commits. A pooler can change the server without a reconnect.
 func (c *coordinator) checkLast(ctx context.Context) error {
-	if c.lastConnection == 0 || c.lastConnection == c.session.connects && !c.session.conn.Pooled {
+	if c.lastConnection == 0 {
+		return nil // This attempt has committed nothing yet.
+	}
+	sameServer := c.lastConnection == c.session.connects && !c.session.conn.Pooled
+	if sameServer {
 		return nil
 	}
 	prepared, outcome, err := c.inspect(ctx, c.last)
@@ -130,6 +147,7 @@ func (c *coordinator) outcome(ctx context.Context, t Transaction) (outcome, err 
 	case err != nil:
 		return nil, err
 	case proof == t.id.checkpoint, proof > t.id.checkpoint && status != "aborted":
+		// A later transaction of the writer deletes the proofs of the committed transactions; see insertProof.
 		return nil, nil
 	case database != t.database:
 		return nil, client.Fatalf("the transaction %s was prepared in the database %q, but the sink is connected to %q; correct the connection string", t, t.database, database)

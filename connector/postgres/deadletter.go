@@ -65,7 +65,8 @@ func storable(text string) string {
 	var b strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
-		if r == 0 || r == utf8.RuneError && size == 1 {
+		isInvalid := r == utf8.RuneError && size == 1
+		if r == 0 || isInvalid {
 			fmt.Fprintf(&b, `\x%02x`, text[0])
 		} else {
 			b.WriteString(text[:size])

@@ -151,7 +151,8 @@ func (s *session) fence(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.stopsIfFenced && s.connects > 0 && slices.ContainsFunc(slices.Concat(backends, unproven), func(b backend) bool { return compareAttempt(b.Name, s.owner) > 0 }) {
+	isNewer := func(b backend) bool { return compareAttempt(b.Name, s.owner) > 0 }
+	if s.stopsIfFenced && s.connects > 0 && slices.ContainsFunc(slices.Concat(backends, unproven), isNewer) {
 		return errFenced
 	}
 	stale := slices.DeleteFunc(backends, func(b backend) bool { return b.Name != s.name() && !s.isStale(b) })

@@ -69,7 +69,8 @@ func parseLayout(f codec.Format) (*layout, error) {
 				return nil, fmt.Errorf("column %q has the unknown encoding %q", c.Name, c.Type)
 			}
 		}
-		l.names, l.types = append(l.names, c.Name), append(l.types, w)
+		l.names = append(l.names, c.Name)
+		l.types = append(l.types, w)
 	}
 	return l, nil
 }
@@ -149,7 +150,8 @@ func splitValues(dst [][]byte, data []byte) ([][]byte, error) {
 		case uint64(length) > uint64(len(data)):
 			return nil, errCorruptRow
 		default:
-			dst, data = append(dst, data[:length]), data[length:]
+			dst = append(dst, data[:length])
+			data = data[length:]
 		}
 	}
 	return dst, nil

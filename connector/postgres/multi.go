@@ -67,7 +67,8 @@ func MultiSink[T any](targets []Target[T], opts ...Option) connector.Sink[T, wri
 			c.invalid("target %d is the zero value; create it with postgres.InsertInto or postgres.UpsertInto", i)
 			continue
 		}
-		c.targets, c.err = append(c.targets, t.config), errors.Join(c.err, t.config.err)
+		c.targets = append(c.targets, t.config)
+		c.err = errors.Join(c.err, t.config.err)
 	}
 	for _, o := range opts {
 		o(c)

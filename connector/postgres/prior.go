@@ -98,7 +98,8 @@ func findOutput(ctx context.Context, s *session, all []*destination, q prior.Que
 		commit, ok := row.commit(operator)
 		known := slices.Contains(q.Lineages, commit.Lineage)
 		// A user removes the job's name to state that the rows are deleted; see HowToEmpty.
-		isOfJob := row.Job == s.owner.Job() || row.Job != "" && known
+		isOfKnownLineage := row.Job != "" && known
+		isOfJob := row.Job == s.owner.Job() || isOfKnownLineage
 		if !ok || !isOfJob {
 			continue
 		}

@@ -15,6 +15,11 @@ import (
 )
 
 // publisher implements writeahead.Publisher. The kit repeats its calls after an error.
+//
+// The rows are durable in the log before their checkpoint completes, and stay there until the marker has passed them.
+// One transaction writes a batch and advances the marker, so a crash commits both or neither. After a crash or a lost
+// response, the marker shows which of the two has happened. The marker is replaced only if it still has its previous
+// value, so a paused process of an earlier attempt cannot publish a batch a second time.
 type publisher struct {
 	session      *session
 	markers      catalog.TableName

@@ -79,8 +79,10 @@ func (p *postponedRows) observe(rows *rowBuffer, from, to int, rejection error) 
 		return true, nil
 	case rejection == nil:
 		return true, rows.between(from, to)(p.supersede)
-	case !dependsOnOrder(rejection) || to-from > 1 && p.inChunk < maxSearchedConflicts:
+	case !dependsOnOrder(rejection):
 		return false, nil
+	case to-from > 1 && p.inChunk < maxSearchedConflicts:
+		return false, nil // The caller divides the range to find the rejected rows.
 	}
 	if c, err := p.constraints(); err != nil || c.refersOutward(rejection) {
 		return false, err
@@ -258,7 +260,8 @@ func (r *reordering) sendTogether(ctx context.Context, rows []*postponedRow, sen
 	for _, row := range rows {
 		size += len(row.data)
 	}
-	if len(rows) == 0 || len(rows) > 1 && size > maxStatementBytes {
+	mustDivide := len(rows) > 1 && size > maxStatementBytes
+	if len(rows) == 0 || mustDivide {
 		return rows, nil
 	}
 	rejection, err := r.try(ctx, send, sourceOf(rows))

@@ -84,13 +84,16 @@ func (s *session) connect(ctx context.Context) (err error) {
 		if !s.conn.Pooled {
 			_, err = s.exec(ctx, "SET application_name = '"+s.name()+"'")
 		}
-		if err == nil && (s.config.mode == upsertMode || s.config.mode == twoPhaseMode) && s.owner.Lineage() != "" {
+		// The other sinks write only together with their marker, which stops an earlier attempt by itself.
+		recordsAttempt := s.config.mode == upsertMode || s.config.mode == twoPhaseMode
+		if err == nil && recordsAttempt && s.owner.Lineage() != "" {
 			// A lost connection of this session may have locked the row of the attempt.
 			if err = s.fence(ctx); err == nil {
 				err = s.recordAttempt(ctx)
 			}
 		}
 		if err == nil {
+			// This follows recordAttempt, to end the transactions that have read the earlier number; see attempts.go.
 			err = s.fence(ctx)
 		}
 		if err == nil {

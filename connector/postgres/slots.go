@@ -43,10 +43,11 @@ func DropSlot(ctx context.Context, name string, opts ...Option) error {
 		var exists, published, active bool
 		err := conn.QueryRow(ctx, `SELECT coalesce(bool_or(slot_name = $1), false), coalesce(bool_or(active), false), EXISTS (SELECT FROM pg_publication WHERE pubname = $1)
 			FROM pg_replication_slots WHERE database = current_database() AND starts_with(slot_name, $1)`, name).Scan(&exists, &active, &published)
+		found := exists || published
 		switch {
 		case err != nil:
 			return err
-		case !logical.SlotPattern.MatchString(name) || !exists && !published:
+		case !logical.SlotPattern.MatchString(name) || !found:
 			return fmt.Errorf("the database has no replication slot of Weir with the name %q; list the slots to find the name", name)
 		case active:
 			return fmt.Errorf("a job is using replication slot %s; stop the job first", name)

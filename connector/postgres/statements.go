@@ -140,7 +140,8 @@ func (t *transaction) insertRows(ctx context.Context, rows [][]byte, onConflict 
 	var all []int
 	var casts []string
 	for i, c := range t.targets {
-		all, casts = append(all, i), append(casts, fmt.Sprintf("u.%s::%s", catalog.Quote(c.Name), c.Base))
+		all = append(all, i)
+		casts = append(casts, fmt.Sprintf("u.%s::%s", catalog.Quote(c.Name), c.Base))
 	}
 	stored, err := t.execWithRows(ctx, fmt.Sprintf("INSERT INTO %s AS target (%s) SELECT %s FROM %s ON CONFLICT %s",
 		t.table.Name, catalog.QuoteAll(t.layout.names), strings.Join(casts, ", "), t.unnest(all), onConflict), rows, all)
@@ -188,7 +189,8 @@ func (t *transaction) numbered(columns []int) string {
 func (t *transaction) unnest(columns []int) string {
 	var parameters, names []string
 	for i, at := range columns {
-		parameters, names = append(parameters, fmt.Sprintf("$%d::text[]", i+1)), append(names, t.layout.names[at])
+		parameters = append(parameters, fmt.Sprintf("$%d::text[]", i+1))
+		names = append(names, t.layout.names[at])
 	}
 	return fmt.Sprintf("unnest(%s) AS u(%s)", strings.Join(parameters, ", "), catalog.QuoteAll(names))
 }

@@ -51,7 +51,8 @@ func (c *config) matchFields(d *destination) (*column.RecordType, []string, erro
 	}
 	for i, f := range c.fields.Fields {
 		if !slices.Contains(d.key, valueNames[i]) {
-			fields, names = append(fields, f.Within(c.upsertType, valueIndex)), append(names, valueNames[i])
+			fields = append(fields, f.Within(c.upsertType, valueIndex))
+			names = append(names, valueNames[i])
 		}
 	}
 	return &column.RecordType{Type: c.upsertType, Fields: fields}, names, nil

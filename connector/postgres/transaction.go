@@ -41,6 +41,7 @@ func begin(ctx context.Context, s *session, d *destination, l *layout) (*transac
 	if err := s.begin(ctx); err != nil {
 		return nil, fmt.Errorf("begin a transaction on table %s: %w", d.table.Name, err)
 	}
+	// The check follows begin, which names the transaction, so a newer attempt either finds the name or is found.
 	if err := s.checkAttempt(ctx); err != nil {
 		return nil, err
 	}

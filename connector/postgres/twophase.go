@@ -131,7 +131,8 @@ func (c *config) openParticipant(ctx connector.SinkContext) (*participant, error
 	// A transaction of a checkpoint whose barrier this subtask has not reached waits for this subtask.
 	w.session.watcher.waitsForCaller = func(gid string) bool {
 		id, ok := parseTransactionID(gid)
-		return ok && id.lineage == shortID(ctx.Lineage()) && id.attempt == ctx.Attempt() && id.checkpoint > p.checkpoint
+		isOfAttempt := ok && id.lineage == shortID(ctx.Lineage()) && id.attempt == ctx.Attempt()
+		return isOfAttempt && id.checkpoint > p.checkpoint
 	}
 	return p, nil
 }

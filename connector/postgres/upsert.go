@@ -67,8 +67,11 @@ type upserter struct {
 }
 
 func (u *upserter) add(record erased.Ref, eventTime int64) error {
-	if err := u.encoder.add(u.ctx.Context(), &u.buffer, record, eventTime); err != nil || u.buffer.len() < u.config.batchSize && !u.buffer.full() {
+	if err := u.encoder.add(u.ctx.Context(), &u.buffer, record, eventTime); err != nil {
 		return err
+	}
+	if u.buffer.len() < u.config.batchSize && !u.buffer.full() {
+		return nil
 	}
 	return u.Flush(u.ctx.Context())
 }

@@ -114,7 +114,9 @@ func explainDeadlock(canceled error, serverVersion int) error {
 	if serverVersion >= lockContextVersion && len(lines) > 0 {
 		lines = lines[1:]
 	}
-	if len(lines) == 1 || len(lines) == 2 && strings.Contains(lines[1], "COPY") {
+	onlyWait := len(lines) == 1
+	onlyWaitAndCopy := len(lines) == 2 && strings.Contains(lines[1], "COPY")
+	if onlyWait || onlyWaitAndCopy {
 		return errSameCheckpoint
 	}
 	return client.Fatalf("a trigger or a foreign key needs a row that another subtask has locked for the same checkpoint, so both would wait forever (%s); "+
@@ -144,11 +146,13 @@ func (s *session) probeUntil(ctx context.Context, done <-chan struct{}) finding 
 			calls, lastActive = n, time.Now()
 		}
 		silence := time.Since(lastActive)
+		goneTooLong := found == backendGone && silence >= goneLimit
+		idleTooLong := found == backendIdle && silence >= idleLimit
 		switch {
 		case found == statementCanceled:
 			return found
-		// Two probes must agree, because the answer may be on its way during the first.
-		case found == previous && (found == backendGone && silence >= goneLimit || found == backendIdle && silence >= idleLimit):
+			// Two probes must agree, because the answer may be on its way during the first.
+		case found == previous && (goneTooLong || idleTooLong):
 			s.owner.Logger().Warn("closing a connection to PostgreSQL", "server", s.address, "cause", errSilent)
 			_ = socket.Close() // The statement fails in any case.
 			return backendGone

@@ -124,7 +124,8 @@ func (l *rowLog) openWriter(ctx connector.SinkContext) (*logWriter, error) {
 		if err != nil {
 			return nil, err
 		}
-		e.describe, w.encoders = w.session.describe, append(w.encoders, e)
+		e.describe = w.session.describe
+		w.encoders = append(w.encoders, e)
 	}
 	format := w.encoders[0].layout.format()
 	if l.config.mode == multiMode {

@@ -91,7 +91,8 @@ func ParseConnectionString(dsn string) (*pgx.ConnConfig, error) {
 	shown := []string{c.Host, c.User, c.Database}
 	hosts := []string{c.Host}
 	for _, fallback := range c.Fallbacks {
-		hosts, shown = append(hosts, fallback.Host), append(shown, fallback.Host)
+		hosts = append(hosts, fallback.Host)
+		shown = append(shown, fallback.Host)
 	}
 	for _, host := range hosts {
 		if network, _ := pgconn.NetworkAddress(host, c.Port); network != "unix" && strings.ContainsAny(host, "=;@") {

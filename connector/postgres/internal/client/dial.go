@@ -61,7 +61,8 @@ func (d *Dialer) Dial(ctx context.Context, onNotice pgconn.NoticeHandler) (conn 
 		config.OnNotice = onNotice
 		conn, err = d.connect(ctx, config)
 	}
-	if d.primary.Load() != nil && (config == nil || rotates && HasClass(err, "28")) {
+	rejectedAfterRotation := rotates && HasClass(err, "28")
+	if d.primary.Load() != nil && (config == nil || rejectedAfterRotation) {
 		// A rotation does not change the server and the files at the same moment. The cause is not
 		// wrapped, because it would end the job.
 		return nil, errors.New(err.Error() + "; the job reads its credentials again for each try")
@@ -236,7 +237,12 @@ func (s *Socket) Write(p []byte) (written int, _ error) {
 }
 
 // Waits reports whether the connection is waiting for the network.
-func (s *Socket) Waits() bool { return s.writing.Load() || s.reading.Load() && !s.Streaming.Load() }
+func (s *Socket) Waits() bool {
+	if s.writing.Load() {
+		return true
+	}
+	return s.reading.Load() && !s.Streaming.Load()
+}
 
 // The bounds of the pause before a connector tries an operation again.
 const (

@@ -82,8 +82,11 @@ func applyHostAddresses(c *pgx.ConnConfig, list string) error {
 		if server := JoinAddress(s.Host, s.Port); server != previous {
 			at, previous = at+1, server
 		}
+		if at == len(addresses) {
+			return invalid
+		}
 		// A Unix socket has no settings for TLS.
-		if at == len(addresses) || addresses[at] != "" && filepath.IsAbs(s.Host) {
+		if addresses[at] != "" && filepath.IsAbs(s.Host) {
 			return invalid
 		}
 		if _, err := netip.ParseAddr(addresses[at]); err != nil && addresses[at] != "" {

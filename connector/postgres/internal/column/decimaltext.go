@@ -96,12 +96,15 @@ func (d DecimalText) AppendRescaled(dst, text []byte) []byte {
 // HasDecimalText is DecimalTextOf for a field, which may hold its numbers in pointers, arrays or an sql.Null. preferred
 // is the interface that takes precedence over the text methods: driver.Valuer for a sink, and sql.Scanner for the source.
 func HasDecimalText(t reflect.Type, in catalog.Type, preferred reflect.Type) bool {
-	switch kind := t.Kind(); {
+	kind := t.Kind()
+	isList := kind == reflect.Slice || kind == reflect.Array
+	fillsArray := in.Element != nil && isList && t.Elem() != t
+	switch {
 	case IsSQLNull(t):
 		return HasDecimalText(t.Field(0).Type, in, preferred)
 	case !in.Scalar().UsesTextMethods || Implements(t, preferred):
 		return false
-	case kind == reflect.Pointer || in.Element != nil && (kind == reflect.Slice || kind == reflect.Array) && t.Elem() != t:
+	case kind == reflect.Pointer || fillsArray:
 		return HasDecimalText(t.Elem(), in, preferred)
 	}
 	_, decides := DecimalTextOf(t, *in.Scalar())

@@ -71,7 +71,8 @@ func structFields(t reflect.Type) (fields []structField, _ error) {
 		case m.Anonymous && m.TagName == "" && isLock(m.Type):
 		case m.IsExported():
 			fields = append(fields, structField{m})
-		case m.TagName != "-" && (m.TagName != "" || m.Anonymous && isValue(m.Type)):
+		case m.TagName == "-":
+		case m.TagName != "", m.Anonymous && isValue(m.Type):
 			return nil, fmt.Errorf(`has the unexported field %s, which cannot fill a column; give it an exported name, or omit it with the tag db:"-"`, m.Path)
 		}
 	}
@@ -100,7 +101,8 @@ func isLock(t reflect.Type) bool {
 // isOverriddenBy reports whether g is an outer field that takes the column of f, or omits an
 // untagged f.
 func (f structField) isOverriddenBy(g structField) bool {
-	return len(g.Index) < len(f.Index) && (f.hasNamesOf(g) || f.Name == g.Name && f.TagName == "" && g.TagName == "-")
+	omitsUntagged := f.Name == g.Name && f.TagName == "" && g.TagName == "-"
+	return len(g.Index) < len(f.Index) && (f.hasNamesOf(g) || omitsUntagged)
 }
 
 // isFlattened reports whether the fields of an embedded type are columns of their own. A struct that
@@ -109,7 +111,11 @@ func isFlattened(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	return t.Kind() == reflect.Struct && (!Implements(t, valuerType) || InheritsPartially(t, valuerType)) && (t.NumField() == 0 || hasExportedField(t, nil))
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	encodesItself := Implements(t, valuerType) && !InheritsPartially(t, valuerType)
+	return !encodesItself && (t.NumField() == 0 || hasExportedField(t, nil))
 }
 
 // hasExportedField reports whether t, or a struct that it embeds, has an exported field.
@@ -121,7 +127,10 @@ func hasExportedField(t reflect.Type, outer []reflect.Type) bool {
 		return false
 	}
 	for f := range t.Fields() {
-		if f.IsExported() || f.Anonymous && hasExportedField(f.Type, append(outer, t)) {
+		if f.IsExported() {
+			return true
+		}
+		if f.Anonymous && hasExportedField(f.Type, append(outer, t)) {
 			return true
 		}
 	}

@@ -44,7 +44,8 @@ func scalarEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 // microseconds that needs more than 32 bits.
 func appendInterval(dst []byte, d time.Duration) []byte {
 	if d = d.Truncate(time.Microsecond); d < 0 {
-		dst, d = append(dst, '-'), -d
+		dst = append(dst, '-')
+		d = -d
 	}
 	dst = strconv.AppendInt(dst, int64(d/time.Hour), 10)
 	return time.Time{}.Add(d%time.Hour).AppendFormat(dst, ":04:05.000000")

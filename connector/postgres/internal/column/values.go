@@ -101,7 +101,8 @@ func NewValueEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 // hasEmptyValue reports whether t is a slice or a map whose empty value can fit the column. Empty bytes are not JSON.
 func hasEmptyValue(t reflect.Type, to catalog.Type) bool {
 	isDocument := IsBytes(t) && (to.OID == pgtype.JSONOID || to.OID == pgtype.JSONBOID)
-	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice && !isDocument
+	isPlainSlice := t.Kind() == reflect.Slice && !isDocument
+	return t.Kind() == reflect.Map || isPlainSlice
 }
 
 // nilAsEmpty encodes the empty slice or map where inner takes nil for NULL.
@@ -162,7 +163,7 @@ func chooseEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 		return ValueEncoder{}, errPartialMethod(t, "MarshalText")
 	case Implements(t, textMarshalerType) && to.Element == nil && (t != TimeType || to.Textual):
 		return ValueEncoder{WireText, checkedText(timeTextAppender(marshalerAppender(t), to))}, nil
-	case t.Kind() == reflect.String || IsBytes(t) && to.Textual:
+	case t.Kind() == reflect.String, IsBytes(t) && to.Textual:
 		// The server parses the text, and rejects it if the column's type has no such value.
 		return ValueEncoder{WireText, checkedText(rawAppender(t))}, nil
 	case to.Element != nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array):

@@ -71,7 +71,8 @@ const (
 
 // IsBinaryOf reports whether the encoding is the binary format of t.
 func (w WireType) IsBinaryOf(t catalog.Type) bool {
-	return WireTypes[w].oid == t.OID || w == WireText && t.Textual
+	isTextOfTextual := w == WireText && t.Textual
+	return WireTypes[w].oid == t.OID || isTextOfTextual
 }
 
 // Valid reports whether AppendText accepts the value.

@@ -96,7 +96,8 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 		if base.Element != nil {
 			base = *base.Element
 		}
-		names, bases = append(names, f.column.Name), append(bases, base.OID)
+		names = append(names, f.column.Name)
+		bases = append(bases, base.OID)
 	}
 	var c columnSchema
 	var generated, virtual, readable bool
@@ -108,8 +109,9 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 		c.Members = f.members()
 		c.Conversions = f.conversions()
 		d.schema.Columns = append(d.schema.Columns, c)
+		serverOmitsStored := generated && conn.ServerVersion() < generatedColumnsVersion
 		switch {
-		case virtual || generated && conn.ServerVersion() < generatedColumnsVersion:
+		case virtual || serverOmitsStored:
 			return client.Fatalf(`column %q of table %s is generated, and the log has such a column only if it is stored and the server is PostgreSQL 18 or later; `+
 				`compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.Name)
 		case !readable:

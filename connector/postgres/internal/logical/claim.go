@@ -36,8 +36,9 @@ type slotUse struct {
 
 // showsLifeSince reports whether another job has acted. The sessions of a failed machine only stay or end.
 func (u slotUse) showsLifeSince(before slotUse) bool {
-	return u.process != 0 && before.exists && u.position != before.position ||
-		slices.ContainsFunc(u.beats, func(beat string) bool { return !slices.Contains(before.beats, beat) })
+	slotAdvanced := u.process != 0 && before.exists && u.position != before.position
+	isNew := func(beat string) bool { return !slices.Contains(before.beats, beat) }
+	return slotAdvanced || slices.ContainsFunc(u.beats, isNew)
 }
 
 // slotClaim decides when a job may create or replace its slot.
@@ -64,13 +65,14 @@ func (c *slotClaim) observe(u slotUse, now time.Time) error {
 	}
 	c.last = u
 	quiet, rival := now.Sub(c.quietSince), c.rival.Load()
+	mayBeOfOtherJob := u.exists && !c.entitled
 	switch {
 	case u.process != 0:
 		return errSlotInUse(c.slot, u.process)
 	case u.exists && rival && quiet < rivalFactor*c.patience:
 		return fmt.Errorf("replication slot %s belongs to another copy of the job, which runs or may be restarting, so this job replaces it only after %v without a sign of that copy; "+
 			"give each copy its own postgres.slot-name, or if the other copy is gone, run: weir postgres-slots drop %[1]s", c.slot, rivalFactor*c.patience)
-	case (len(u.beats) > 0 || u.exists && !c.entitled) && quiet < c.patience:
+	case (len(u.beats) > 0 || mayBeOfOtherJob) && quiet < c.patience:
 		return fmt.Errorf("replication slot %s may belong to another copy of the job, so this job replaces it only after %v without a sign of that copy; "+
 			"give each copy its own postgres.slot-name, or if there is no other copy, start with --fresh", c.slot, c.patience)
 	}
@@ -122,7 +124,8 @@ func (c *slotClaim) await(ctx context.Context, conn *Conn, report *connector.Ret
 	if err != nil {
 		return false, err
 	}
-	if u.showsLifeSince(c.last) || u.exists && !c.last.exists {
+	slotAppeared := u.exists && !c.last.exists
+	if u.showsLifeSince(c.last) || slotAppeared {
 		return false, errSimultaneousClaim
 	}
 	c.entitled = true

@@ -63,7 +63,8 @@ type logServer interface {
 
 // mark allows a checkpoint after the records so far, at d.at.
 func (d *logDecoder) mark() {
-	d.batch.ends, d.positions = append(d.batch.ends, len(d.batch.records)), append(d.positions, d.at)
+	d.batch.ends = append(d.batch.ends, len(d.batch.records))
+	d.positions = append(d.positions, d.at)
 	d.markedBytes = d.markedBytes + d.heldBytes + d.openBytes
 	d.openBytes = 0
 	d.heldBytes = 0
@@ -172,7 +173,7 @@ func (d *logDecoder) decode(message []byte) error {
 		}
 		d.changes++
 		if d.changes <= d.at.Changes {
-			return nil
+			return nil // The position is within this transaction, and the change is already emitted.
 		}
 		d.openBytes += len(message)
 		if kind == pglogrepl.MessageTypeTruncate {
@@ -189,7 +190,8 @@ func (d *logDecoder) decode(message []byte) error {
 func (d *logDecoder) decodeBegin(in *messageReader) error {
 	d.commit, d.transaction = commitStamp{in.lsn(), in.uint64()}, in.uint32()
 	switch {
-	case in.err != nil || d.repeating && d.commit == d.at.Last:
+	case in.err != nil:
+	case d.repeating && d.commit == d.at.Last: // The server has the history that the job has read.
 	case d.repeating || d.commit.LSN < d.at.LSN:
 		return d.refuseHistory()
 	case d.at.Commit != 0 && d.at.Commit != d.commit.LSN:
@@ -229,8 +231,9 @@ func (d *logDecoder) decodeChange(kind pglogrepl.MessageType, in *messageReader)
 		missing = in.tuple(r.places, r.row, old)
 	}
 	rows, key := r.table.decoder, len(r.table.PrimaryKey)
+	deletesWithoutRow := deletes && old == nil
 	switch {
-	case in.err != nil || deletes && old == nil:
+	case in.err != nil || deletesWithoutRow:
 		return errBadMessage
 	case len(missing) > 0 && slices.Min(missing) < key: // Before 14.2, the server omits a large key.
 		return d.skipWithoutKey(r)

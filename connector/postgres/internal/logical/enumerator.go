@@ -269,10 +269,16 @@ func (e *enumerator) assign() error {
 	if !e.ready || len(readers) < e.ctx.Parallelism() {
 		return nil
 	}
-	// One reader reads small tables sooner than a checkpoint completes.
-	parallel := e.unordered || !e.temporary && slices.ContainsFunc(e.ranges, func(s Split) bool { return s.Range.Number > 0 })
+	isLaterRange := func(s Split) bool { return s.Range.Number > 0 }
+	// Several readers make the log wait for a checkpoint. One reader reads small tables sooner than that completes,
+	// and a job with a temporary slot takes no periodic checkpoints.
+	parallel := e.unordered
+	if !parallel && !e.temporary {
+		parallel = slices.ContainsFunc(e.ranges, isLaterRange)
+	}
 	for _, subtask := range readers {
-		if len(e.ranges) == 0 || e.reading[subtask] || subtask >= maxRangeReaders || subtask != logSubtask && !parallel {
+		mayRead := subtask < maxRangeReaders && (subtask == logSubtask || parallel)
+		if len(e.ranges) == 0 || e.reading[subtask] || !mayRead {
 			continue
 		}
 		if err := e.ctx.Assign(subtask, e.ranges[0]); err != nil {

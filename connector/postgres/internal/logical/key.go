@@ -102,5 +102,6 @@ func keepsText(t reflect.Type) bool {
 	case t.Kind() == reflect.Struct && (t.PkgPath() == "database/sql" || strings.HasSuffix(t.PkgPath(), "/pgtype")):
 		return keepsText(t.Field(0).Type)
 	}
-	return (t.Kind() == reflect.String || column.IsBytes(t)) && !column.Implements(t, scannerType) && !column.Implements(t, textUnmarshalerType)
+	isText := t.Kind() == reflect.String || column.IsBytes(t)
+	return isText && !column.Implements(t, scannerType) && !column.Implements(t, textUnmarshalerType)
 }

@@ -132,7 +132,8 @@ func (s *logStream) open(ctx context.Context) (err error) {
 	}
 	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + o.Publication + "'"}}
 	s.slot, s.reader.sender = slot, s.conn.process
-	// The server starts at the slot's position if that is later.
+	// The stream begins with the last transaction that the job has read, which the decoder compares; see
+	// logDecoder.repeating. The server starts at the slot's position if that is later.
 	if err := pglogrepl.StartReplication(ctx, s.conn.PgConn, slot, at.Last.LSN, options); err != nil {
 		return err
 	}
@@ -153,7 +154,8 @@ func (s *logStream) open(ctx context.Context) (err error) {
 
 func (s *logStream) checkCatalog(ctx context.Context) (err error) {
 	s.decoder.catalog, err = s.reader.verifyCatalog(ctx, s.reader.conn.Connection, &s.decoder.origin)
-	s.lastCheck, s.decoder.version = time.Now(), s.decoder.version+1
+	s.lastCheck = time.Now()
+	s.decoder.version++
 	return err
 }
 
@@ -238,6 +240,7 @@ func (s *logStream) deliver(ctx context.Context) error {
 	for b != nil {
 		select {
 		case s.reader.batches <- b:
+			// A new connection continues after this batch, because the reader still emits the batches that it has got.
 			*s.resume = *b.splitAt(len(b.ends) - 1).Log
 			s.reader.ctx.Wake()
 			return nil

@@ -26,7 +26,7 @@ func (o *origin) recordFinding(table string, f finding) {
 	o.update(table, func(p *tableProgress) {
 		p.Due = true
 		p.Awaited = p.Awaited || f.awaited
-		p.findings = p.findings + 1
+		p.findings++
 		if f.restarts {
 			p.Reading, p.After = false, nil
 		}

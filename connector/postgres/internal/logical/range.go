@@ -143,7 +143,8 @@ func (s *rangeScan) readPage(ctx context.Context) (*fetched, error) {
 			}
 		}
 		s.table.decoder.add(page, tables.Set, s.rest.Generation, row)
-		page.ends, offsets = append(page.ends, len(page.records)), append(offsets, len(keys))
+		page.ends = append(page.ends, len(page.records))
+		offsets = append(offsets, len(keys))
 	}
 	// The driver would receive and discard the rest of a page that is cut off, however large its rows are.
 	canceled := size >= maxPageBytes && len(page.ends) < s.rows && s.conn.PgConn().CancelRequest(ctx) == nil

@@ -35,7 +35,8 @@ func (d *logDecoder) decodeRelation(in *messageReader) error {
 	var names [][]byte
 	for n := in.uint16(); n > 0 && in.err == nil; n-- {
 		flags, name := in.byte(), in.string()
-		r.columns, names = append(r.columns, logColumn{typ: in.uint32(), identity: flags&1 != 0}), append(names, []byte(name))
+		r.columns = append(r.columns, logColumn{typ: in.uint32(), identity: flags&1 != 0})
+		names = append(names, []byte(name))
 		in.take(4)
 	}
 	if in.err != nil {
@@ -73,7 +74,8 @@ func (d *logDecoder) resolve(r *logRelation) {
 	wanted, described := r.table.decoder.columns, map[string]logColumn{}
 	r.places = r.places[:0]
 	for _, c := range r.columns {
-		described[c.name], r.places = c, append(r.places, slices.Index(wanted, c.name))
+		described[c.name] = c
+		r.places = append(r.places, slices.Index(wanted, c.name))
 	}
 	r.outdated = slices.ContainsFunc(r.table.schema.Columns, func(c columnSchema) bool { return described[c.Name].typ != c.Type })
 	r.keyed = !slices.ContainsFunc(r.table.PrimaryKey, func(name string) bool { return !described[name].identity })

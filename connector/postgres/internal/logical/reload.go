@@ -94,7 +94,9 @@ func (o *origin) nextReload(now time.Time) (table string) {
 		case p.Reading:
 			turn = -1
 		}
-		if p.isReloading() && turn <= now.UnixMilli() && (table == "" || turn < first) {
+		isDue := p.isReloading() && turn <= now.UnixMilli()
+		comesFirst := table == "" || turn < first
+		if isDue && comesFirst {
 			table, first = t.Name, turn
 		}
 	}
@@ -138,7 +140,9 @@ func (s *logStream) continueReload(ctx context.Context) error {
 	if n := len(r.emitted); d.commit.LSN >= r.from && (n == 0 || r.emitted[n-1] != d.transaction) {
 		r.emitted = append(r.emitted, d.transaction)
 	}
-	if !d.isExact() || d.at.LSN < r.from || r.renews && d.at.Last.LSN < r.from || time.Now().Before(r.notBefore) {
+	// A new connection starts with the last transaction, which must therefore follow the cause.
+	tooEarlyToRenew := r.renews && d.at.Last.LSN < r.from
+	if !d.isExact() || d.at.LSN < r.from || tooEarlyToRenew || time.Now().Before(r.notBefore) {
 		return nil
 	}
 	if r.renews {

@@ -121,8 +121,9 @@ func (f *fieldDecoder) conversions() map[string]string {
 	all := map[string]string{}
 	visitTypes(f.typ, f.name, nil, func(path string, t reflect.Type) {
 		word := t.Kind().String()
+		parsesText := column.Implements(t, scannerType) || column.Implements(t, textUnmarshalerType)
 		switch {
-		case column.Implements(t, scannerType) || column.Implements(t, textUnmarshalerType) || f.hasJSON() && column.Implements(t, jsonUnmarshalerType):
+		case parsesText, f.hasJSON() && column.Implements(t, jsonUnmarshalerType):
 			word = t.String()
 		case t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64:
 			word = "integer"

@@ -126,7 +126,12 @@ func (c *Conn) endEarlierAttempts(ctx context.Context) (others []session, _ erro
 func (r *Reader) freeSlot(ctx context.Context, slot string, process uint32) error {
 	all, err := r.conn.sessions(ctx)
 	for _, s := range all {
-		if own := r.conn.name; s.process == process && (own.succeeds(ctx, s.name) || s.name == own && process == r.sender) {
+		if s.process != process {
+			continue
+		}
+		own := r.conn.name
+		isLostConnection := s.name == own && process == r.sender
+		if own.succeeds(ctx, s.name) || isLostConnection {
 			if ended, err := r.conn.end(ctx, s, time.Second); ended || err != nil {
 				return err
 			}

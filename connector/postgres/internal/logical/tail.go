@@ -75,5 +75,8 @@ func (t *tail) close() {
 // isSettled reports whether the split is not within a transaction, and has no row that is newer than its position. s
 // may be nil.
 func (s *Split) isSettled() bool {
-	return s == nil || s.Log == nil || s.Log.At.Commit == 0 && s.Log.At.LSN >= s.Log.At.Ahead
+	if s == nil || s.Log == nil {
+		return true
+	}
+	return s.Log.At.Commit == 0 && s.Log.At.LSN >= s.Log.At.Ahead
 }

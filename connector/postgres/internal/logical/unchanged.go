@@ -38,7 +38,10 @@ func mayLoseFields(row reflect.Type) bool {
 			return
 		}
 		for f := range t.Fields() {
-			loses = loses || f.IsExported() && f.Tag.Get("db") != "-" && (marshaler.Omitted(f) || f.Tag.Get("json") == "-")
+			isColumn := f.IsExported() && f.Tag.Get("db") != "-"
+			if isColumn && (marshaler.Omitted(f) || f.Tag.Get("json") == "-") {
+				loses = true
+			}
 		}
 	})
 	return loses

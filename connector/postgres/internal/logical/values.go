@@ -127,7 +127,7 @@ func (c parsers) value(t reflect.Type, from catalog.Type) parseFunc {
 		return func(text []byte, p unsafe.Pointer) error {
 			return reflect.NewAt(t, p).Interface().(encoding.TextUnmarshaler).UnmarshalText(text)
 		}
-	case kind == reflect.String || isText && (from.Textual || is(pgtype.JSONBOID)):
+	case kind == reflect.String, isText && (from.Textual || is(pgtype.JSONBOID)):
 		return textParser(kind)
 	case from.Element != nil && !is(pgtype.BoxArrayOID): // Boxes have another delimiter.
 		return c.array(t, *from.Element)
@@ -237,7 +237,8 @@ func (c parsers) array(t reflect.Type, from catalog.Type) parseFunc {
 	var element parseFunc
 	levels := 0
 	for inner := t; element == nil; inner, levels = inner.Elem(), levels+1 {
-		if inner.Kind() != reflect.Slice && inner.Kind() != reflect.Array || levels == column.MaxDimensions {
+		isList := inner.Kind() == reflect.Slice || inner.Kind() == reflect.Array
+		if !isList || levels == column.MaxDimensions {
 			return nil
 		}
 		element = c.nullable(inner.Elem(), from)

@@ -209,7 +209,10 @@ func (t *tableSchema) relationChange(ctx context.Context, conn *client.Connectio
 		old := stored[r.OID]
 		// A relation may have been unlogged for a while, unless the publication names it. The first file has
 		// the number of its relation.
-		if file := cmp.Or(old, &relationSchema{File: r.OID}).File; r.File != 0 && r.File != file && (r.OID != now.OID || now.implicit) {
+		file := cmp.Or(old, &relationSchema{File: r.OID}).File
+		hasNewFile := r.File != 0 && r.File != file
+		namedByPublication := r.OID == now.OID && !now.implicit
+		if hasNewFile && !namedByPublication {
 			return r.Name + " was truncated or rewritten", nil
 		}
 		if old != nil || !now.attached[r.OID] {
