@@ -20,7 +20,8 @@ import (
 //     nothing after a transaction that Kafka does not confirm, because a later marker would pass its records
 //     (copy_commit.go).
 //   - Recovery ends the remaining transactions, and publishes what each subtask's marker has not passed
-//     (copy_republish.go). It relies on the marker and not on the coordinator, which forgets an outcome after a week.
+//     (copy_republish.go). Unless the coordinator confirms the commit, the marker decides, because the coordinator
+//     forgets an outcome after a week.
 //
 // A marker is in the same transaction as the records that it passes, also when a copy is published. After a crash
 // during recovery, the next recovery reads the marker, and so continues with the first segment that is not committed.
@@ -55,6 +56,7 @@ type subtaskKey struct {
 }
 
 // String returns "lineage.sink.subtask". The dots of a sink's id are escaped, so no write-ahead sink has this key.
+// The key has no attempt: each attempt continues after the ids of all published checkpoints, so the marker only grows.
 func (k subtaskKey) String() string { return k.sink.String() + "." + strconv.Itoa(k.subtask) }
 
 // writtenBy returns the prefix of the sink that has written the transaction, and the key of its subtask. Neither

@@ -41,7 +41,7 @@ import (
 // options, so a job can change between the two without a suspend.
 //
 // It reports a commit only when that has reached all partitions. Until then, checkpoints list the transaction and no
-// writer reuses its id.
+// writer reuses its id. If the brokers refuse that check, the sink warns and trusts the coordinator; see hangingCheck.
 type committer struct {
 	ctx    connector.CommitterContext
 	config *sinkConfig
@@ -119,7 +119,8 @@ func (c *committer) partitionsOf(ctx context.Context, txns []Transaction) kadm.T
 	return c.hanging.partitions(ctx, txns...)
 }
 
-// Inspect implements connector.Inspector. The outcome of a transaction with a copy cannot cause a loss.
+// Inspect implements connector.Inspector. The outcome of a transaction with a copy cannot cause a loss. A copy that is
+// missing is found only by Commit, and only if it is needed.
 func (c *committer) Inspect(ctx context.Context, committables []committable) error {
 	if haveCopies(committables) {
 		return nil

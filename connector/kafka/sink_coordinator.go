@@ -15,7 +15,7 @@ import (
 )
 
 // coordinator implements twophase.Coordinator. It commits the transactions that checkpoints list,
-// and aborts open transactions that no snapshot needs.
+// and aborts open transactions that no snapshot needs. Transactions with copies are committed in copy_commit.go instead.
 type coordinator struct {
 	ctx    connector.CommitterContext
 	config *sinkConfig

@@ -66,8 +66,8 @@ type Attempt struct {
 	receipts []Ref
 }
 
-// nextID returns an id larger than all ids in the directory and in the ledger. An id is not used twice even if its
-// snapshot is unfinished or deleted, because sinks may still have transactions or files of it.
+// nextID returns an id larger than all ids in the directory and in the ledger. That includes the ids of unfinished
+// and deleted snapshots, because sinks may still have transactions or files of them. Only an id without a trace can recur.
 func (s *starter) nextID() int64 {
 	largest := s.view.largestID()
 	for id := range s.dirs {

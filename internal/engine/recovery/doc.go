@@ -20,10 +20,11 @@
 // is superseded otherwise (history.isLive).
 //
 // Without flags, recovery takes the largest id among the live checkpoints in the job's directory, the snapshot that
-// the running attempt restored, and the snapshot with which it stopped (view.candidates). If there is none, the job
-// begins with empty state. A job that has finished does not run again. If the chosen snapshot is corrupt, a job with
-// exactly-once sinks is refused, because an older snapshot would repeat committed output. Any other job falls back to
-// the next candidate, unless that loses acknowledged input (starter.resume).
+// the running attempt restored, and the snapshot with which it stopped (view.candidates). A checkpoint with
+// unreadable metadata counts too, because it may be live. Without a candidate, the job begins with empty state. A job
+// that has finished does not run again. If the chosen snapshot is corrupt, a job with exactly-once sinks is refused,
+// because an older snapshot would repeat committed output. Any other job falls back to the next candidate, unless that
+// loses acknowledged input (starter.resume).
 //
 // -s and --fresh replace that choice, once (starter.choose). They are refused if they could lose the uncommitted
 // output that a snapshot lists. With exactly-once sinks, -s also needs --rewind to go back past a live snapshot.
@@ -32,8 +33,8 @@
 //
 //  1. The claim fences earlier attempts, so they complete no checkpoint that the scan after it misses. It does not
 //     change which snapshots are live.
-//  2. The restored record fixes the choice. Until it exists, nothing is committed or aborted, so the next attempt is
-//     free to choose another snapshot.
+//  2. The restored record fixes the choice. Until it exists, this attempt commits and aborts nothing, so the next
+//     one is free to choose another snapshot.
 //  3. The sinks commit what the snapshot lists. The next attempt resumes from the same snapshot and repeats these
 //     commits, which are idempotent.
 //  4. The sinks abort all other transactions of earlier attempts. No live snapshot needs them, and their input is
@@ -57,7 +58,7 @@
 //   - Without flags, recovery resumes only from a live snapshot.
 //   - Recovery commits nothing before its restored record is in the ledger.
 //   - A request (-s, --rewind, --fresh) is applied once. A supervisor may repeat it, but after a start
-//     without it, the same request is refused.
+//     without it, the same request is refused. Only --fresh applies again, once the job has ended.
 //
 // The explorer in the tests of package coord model-checks both packages together. It disables one of
 // the [Rules] at a time to show that each is needed.

@@ -10,7 +10,7 @@ import (
 
 // A checkpoint is late if its attempt wrote _metadata after the next attempt had listed the job's directory, as a
 // paused leader does. The next attempt took the files for abandoned, and may have deleted them. Such a checkpoint
-// was never completed, and no start can restore it.
+// was never completed, and no start without -s restores it.
 //
 // A checkpoint that a start has skipped for a missing file looks the same, but was completed, and the user may
 // repair it. Only Record.FirstUnlisted distinguishes the two.

@@ -47,7 +47,7 @@ func (s *starter) choose(ctx context.Context) (origin, error) {
 	return s.repeat(ctx, s.view.appliedBy(s.req, nil), nil)
 }
 
-// resume loads the newest live candidate. It falls back to an older candidate only if the job has
+// resume loads the newest of view.candidates. It falls back to an older candidate only if the job has
 // no exactly-once sinks, and loses no acknowledged records. Such sinks may have committed the output of the newer
 // candidate, which the older one would produce again.
 func (s *starter) resume(ctx context.Context) (origin, error) {
