@@ -18,6 +18,7 @@ import (
 	goparquet "github.com/parquet-go/parquet-go"
 	goavro "github.com/twmb/avro"
 	"github.com/twmb/avro/ocf"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/file"
@@ -63,6 +64,11 @@ func TestGoldenPositions(t *testing.T) {
 	checkPositions(t, "packed.csv.gz", file.CSV[numbered](), gzipOf(t, csv))
 	checkPositions(t, "ranges.jsonl", file.JSONLines[numbered](), append([]byte("\ufeff"), lines...), file.SplitSize(45))
 	checkPositions(t, "packed.jsonl.gz", file.JSONLines[numbered](), gzipOf(t, lines))
+	checkPositions(t, "utf16.csv", file.CSV[numbered](), utf16Of(t, csv))
+	checkPositions(t, "utf16.jsonl", file.JSONLines[numbered](), utf16Of(t, lines), file.SplitSize(45))
+	checkPositions(t, "utf16.jsonl.gz", file.JSONLines[numbered](), gzipOf(t, utf16Of(t, lines)))
+	checkPositions(t, "latin1.csv", file.CSV[numbered](file.OneLinePerRecord()), repeat("n,text\n", "%d,\xe4\xf6\xfc\n"),
+		file.Encoding("latin1"), file.SplitSize(25))
 	checkPositions(t, "blocks.avro", avro.Format[numbered](), avroFile(t), file.SplitSize(100))
 	checkPositions(t, "groups.parquet", parquet.Format[numbered](), parquetFile(t), file.SplitSize(300))
 }
@@ -89,6 +95,12 @@ func parquetFile(t *testing.T) []byte {
 	}
 	check(t, w.Close())
 	return b.Bytes()
+}
+
+func utf16Of(t *testing.T, content []byte) []byte {
+	encoded, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(content)
+	check(t, err)
+	return encoded
 }
 
 func gzipOf(t *testing.T, content []byte) []byte {
