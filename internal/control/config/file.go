@@ -1,18 +1,28 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
+	"strings"
+	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/parser"
-
-	"github.com/weirstream/weir/internal/base/printable"
+	"go.yaml.in/yaml/v3"
 )
+
+const (
+	// maxFile is the limit of a configuration file, in bytes.
+	maxFile = 256 << 10
+	// maxKey is the limit of a dotted key, in bytes. Each entry repeats the keys that it is nested in, so without
+	// this limit a small file could take gigabytes.
+	maxKey = 512
+)
+
+// version12 matches a directive that the decoder refuses. Values are read as text, so the version has no effect.
+var version12 = regexp.MustCompile(`(?m)^(\x{feff}?%YAML +1\.)2`)
 
 // ReadFile applies a YAML file as the File layer. Keys may be dotted, nested or a mix of both.
 func (s *Set) ReadFile(name string) error {
@@ -39,51 +49,51 @@ func (s *Set) ParseFile(name string, data []byte) error {
 
 // parseYAML returns the settings in a YAML text, each with its file and line. A key for which
 // ignored returns true may also have a list or no value.
-func parseYAML(name string, data []byte, ignored func(key string) bool) (entries []Entry, err error) {
+func parseYAML(name string, data []byte, ignored func(key string) bool) ([]Entry, error) {
 	if len(data) > maxFile {
 		return nil, fmt.Errorf("%s: too large for a configuration file, which has at most %d bytes; check that it is the right file", name, maxFile)
 	}
-	text, err := decodeText(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	text, second := onlyDocument(text)
-	if second > 0 {
-		return nil, fmt.Errorf("file %s:%d: found a second YAML document; a file may contain only one", name, second)
-	}
-	// The parser is known to panic on odd input.
-	defer func() {
-		if r := recover(); r != nil {
-			entries, err = nil, fmt.Errorf("%s: invalid YAML (%v)", name, r)
-		}
-	}()
-	tokens := lexer.Tokenize(text)
-	if err := checkSize(tokens); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	tree, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
-	if err != nil {
-		return nil, fmt.Errorf("%s: invalid YAML: %s", name, printable.Head(syntaxError(err), 300))
-	}
+	decoder := yaml.NewDecoder(bytes.NewReader(version12.ReplaceAll(data, []byte("${1}1"))))
 	w := &walker{name: name, lines: map[string]int{}, ignored: ignored}
-	for _, d := range tree.Docs {
-		if d.Body != nil && d.Body.Type() != ast.NullType && d.Body.Type() != ast.CommentType {
-			w.walk("", d.Body)
+	for found := false; ; {
+		var document yaml.Node
+		err := decoder.Decode(&document)
+		if errors.Is(err, io.EOF) {
+			return w.entries, joinFirst(w.errs)
 		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: invalid YAML: %s", name, syntaxError(err, data))
+		}
+		root := document.Content[0]
+		if isNull(root) {
+			continue // Templates leave empty documents.
+		}
+		if found {
+			return nil, fmt.Errorf("file %s: found a second YAML document; a file may contain only one", w.at(root))
+		}
+		found = true
+		w.walk("", root)
 	}
-	return w.entries, joinFirst(w.errs)
 }
 
-// syntaxError returns the parser's message and line number, without an excerpt of the file.
-func syntaxError(err error) string {
-	var y yaml.Error
-	if !errors.As(err, &y) {
-		return err.Error()
+// syntaxError returns the message for an error of the decoder, without an excerpt of the file.
+func syntaxError(err error, data []byte) string {
+	message := strings.TrimPrefix(err.Error(), "yaml: ")
+	switch {
+	case strings.HasPrefix(message, "unknown anchor"):
+		// The decoder quotes the value, which may be a password.
+		return "a value begins with *, but aliases are not supported; put the value in quotes"
+	case !utf8.Valid(data), bytes.Contains(data, []byte{0}):
+		return message + "; the file, including its comments, must be UTF-8, or UTF-16 with a byte order mark"
 	}
-	if t := y.GetToken(); t != nil && t.Position != nil {
-		return fmt.Sprintf("line %d: %s", t.Position.Line, y.GetMessage())
-	}
-	return y.GetMessage()
+	return message
+}
+
+func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }
+
+// isPlain reports whether a node has neither an anchor nor a tag, and is not an alias.
+func isPlain(n *yaml.Node) bool {
+	return n.Kind != yaml.AliasNode && n.Anchor == "" && n.Style&yaml.TaggedStyle == 0
 }
 
 // walker flattens a YAML tree into dotted keys.
@@ -95,68 +105,46 @@ type walker struct {
 	errs    []error
 }
 
-func (w *walker) at(n ast.Node) string {
-	if t := n.GetToken(); t != nil && t.Position != nil {
-		return fmt.Sprintf("%s:%d", w.name, t.Position.Line)
-	}
-	return w.name
-}
+func (w *walker) at(n *yaml.Node) string { return fmt.Sprintf("%s:%d", w.name, n.Line) }
 
-func (w *walker) fail(n ast.Node, format string, args ...any) {
+func (w *walker) fail(n *yaml.Node, format string, args ...any) {
 	w.errs = append(w.errs, fmt.Errorf("file %s: %s", w.at(n), fmt.Sprintf(format, args...)))
 }
 
-func (w *walker) walk(key string, n ast.Node) {
-	switch n := n.(type) {
-	case *ast.MappingNode:
-		for _, v := range n.Values {
-			w.pair(key, v)
+func (w *walker) walk(key string, n *yaml.Node) {
+	switch {
+	case !isPlain(n): // This also applies to an ignored key, because an alias could hide options.
+		w.fail(n, "%s: anchors, aliases and tags are not supported", quoteKey(key))
+	case n.Kind == yaml.MappingNode:
+		for i := 0; i < len(n.Content); i += 2 {
+			w.pair(key, n.Content[i], n.Content[i+1])
 		}
-	case *ast.MappingValueNode:
-		w.pair(key, n)
-	case *ast.StringNode:
+	case n.Kind == yaml.ScalarNode && !isNull(n):
 		w.set(key, n, n.Value)
-	case *ast.LiteralNode:
-		w.set(key, n, n.Value.Value)
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
-		w.set(key, n, n.GetToken().Value)
-	case *ast.NullNode:
-		w.unsupported(key, n, " has no value")
-	case *ast.SequenceNode:
-		w.unsupported(key, n, ": a list is not allowed here")
-	default:
-		w.unsupported(key, n, ": anchors, aliases and tags are not supported")
-	}
-}
-
-// unsupported reports a value that no option can take. A key that is ignored may have a list
-// or no value; an anchor or an alias could hide options.
-func (w *walker) unsupported(key string, n ast.Node, problem string) {
-	if plain := n.Type() == ast.NullType || n.Type() == ast.SequenceType; plain && w.ignored(key) {
+	case w.ignored(key):
 		w.set(key, n, "")
-		return
-	}
-	w.fail(n, "%s%s", quoteKey(key), problem)
-}
-
-func (w *walker) pair(prefix string, v *ast.MappingValueNode) {
-	var name string
-	switch k := v.Key.(type) {
-	case *ast.StringNode:
-		name = k.Value
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.NullNode:
-		name = k.GetToken().Value
+	case n.Kind == yaml.SequenceNode:
+		w.fail(n, "%s: a list is not allowed here", quoteKey(key))
 	default:
-		w.fail(v, "a key must be plain text")
-		return
+		w.fail(n, "%s has no value", quoteKey(key))
 	}
-	if prefix != "" {
-		name = prefix + "." + name
-	}
-	w.walk(name, v.Value)
 }
 
-func (w *walker) set(key string, n ast.Node, text string) {
+func (w *walker) pair(prefix string, key, value *yaml.Node) {
+	if prefix != "" {
+		prefix += "."
+	}
+	switch {
+	case key.Kind != yaml.ScalarNode, !isPlain(key), key.ShortTag() == "!!merge":
+		w.fail(key, "a key must be plain text")
+	case len(prefix)+len(key.Value) > maxKey:
+		w.fail(key, "the line has a key of more than %d bytes, including the keys that it is nested in", maxKey)
+	default:
+		w.walk(prefix+key.Value, value)
+	}
+}
+
+func (w *walker) set(key string, n *yaml.Node, text string) {
 	if key == "" {
 		// The text is not quoted, because it may hold a password.
 		w.fail(n, "the line is not of the form key: value")
@@ -166,9 +154,7 @@ func (w *walker) set(key string, n ast.Node, text string) {
 		w.fail(n, "%s is set twice, first in line %d", quoteKey(key), line)
 		return
 	}
-	if t := n.GetToken(); t != nil && t.Position != nil {
-		w.lines[key] = t.Position.Line
-	}
+	w.lines[key] = n.Line
 	w.entries = append(w.entries, Entry{Key: key, Text: text, Where: w.at(n)})
 }
 

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestFileAsEditorsAndTemplatesSaveIt(t *testing.T) {
@@ -16,7 +18,7 @@ func TestFileAsEditorsAndTemplatesSaveIt(t *testing.T) {
 		"empty documents":    "---\n# Source: chart\n---\n---\nparallelism.default: 7\n---\n# the end\n",
 		"directive":          "%YAML 1.2\n---\nparallelism.default: 7\n...\n",
 		"on the marker line": "--- {parallelism: {default: 7}}\n",
-		"Latin-1 comment":    "# f\xfcr Tests\nparallelism.default: 7\n",
+		"JSON with tabs":     "{\n\t\"parallelism.default\": 7\n}\n",
 	} {
 		s := New()
 		if err := s.ParseFile("f", []byte(text)); err != nil || Get[int](s, Parallelism) != 7 {
@@ -29,10 +31,28 @@ func TestFileErrorsKeepTheirLines(t *testing.T) {
 	for text, want := range map[string]string{
 		"---\n---\nparallelism.default: x\n":            "f:3: parallelism.default",
 		"log.level: info\n---\n---\nlog.format: json\n": "f:4: found a second YAML document",
-		"\nexecution.checkpointing.dir: /caf\xe9\n":     "line 2 is not UTF-8",
+		"log.level: info\n\nparallelism.default:\n\n":   `f:3: "parallelism.default" has no value`,
 	} {
 		if err := New().ParseFile("f", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestFileInAnotherEncodingIsRefused(t *testing.T) {
+	for _, text := range []string{
+		"execution.checkpointing.dir: /caf\xe9\n", "# f\xfcr Tests\nparallelism.default: 7\n",
+		"a\x00:\x00 \x001\x00", "\xff\xfe\x00\x00a\x00\x00\x00",
+	} {
+		expect.Error(t, New().ParseFile("f", []byte(text)), "must be UTF-8")
+	}
+}
+
+func TestPasswordThatLooksLikeYAMLIsRefusedAndNotShown(t *testing.T) {
+	for _, first := range []string{"*", "&", "!", "!!", "!a!", "@", "%", "`", "|", "[", `"`} {
+		err := New().ParseFile("f", []byte("kafka.sasl.password: "+first+"hunter2\n"))
+		if err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %v", first, err)
 		}
 	}
 }
@@ -126,13 +146,13 @@ func TestLimitsOfAFile(t *testing.T) {
 		size int64
 		want string
 	}{
-		"size":       {size: 2 << 30, want: "at most 262144"},
-		"brackets":   {text: "a: " + strings.Repeat("[", 9_000), want: "levels deep"},
-		"many":       {text: "a: " + strings.Repeat("[", 240_000), want: "too many entries"},
-		"lists":      {text: strings.Repeat("- ", 9_000), want: "levels deep"},
-		"long key":   {text: strings.Repeat("k", 200_000) + ":\n" + strings.Repeat(" a: 1\n", 5000), want: "key of more than"},
-		"long value": {text: "parallelism.default: " + strings.Repeat("9", 200_000), want: "(200000 bytes)"},
-		"bad lines":  {text: strings.Repeat("a: 1\n", 5000), want: "more problems"},
+		"size":        {size: 2 << 30, want: "at most 262144"},
+		"brackets":    {text: "a: " + strings.Repeat("[", 240_000), want: "max depth"},
+		"lists":       {text: strings.Repeat("- ", 120_000), want: "max depth"},
+		"nested keys": {text: strings.Repeat("{a: ", 9_000) + strings.Repeat("}", 9_000), want: "key of more than"},
+		"long key":    {text: "? " + strings.Repeat("k", 200_000) + "\n:\n" + strings.Repeat(" a: 1\n", 5000), want: "key of more than"},
+		"long value":  {text: "parallelism.default: " + strings.Repeat("9", 200_000), want: "(200000 bytes)"},
+		"bad lines":   {text: strings.Repeat("a: 1\n", 5000), want: "more problems"},
 	} {
 		path := filepath.Join(t.TempDir(), "f")
 		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {

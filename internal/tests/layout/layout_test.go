@@ -182,7 +182,7 @@ var heavy = map[string][]string{
 	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/internal/client", "connector/kafka/internal/fetch", "connector/kafka/registry", "connector/kafka/registry/internal/payload", "connector/kafka/registry/protoschema", "internal/devbroker"},
 	"github.com/nats-io":                  {"connector/jetstream", "internal/testutil/natstest"},
 	"github.com/twmb/avro":                {"codec", "internal/encoding/avrotype", "connector/internal/avroread", "connector/file/avro", "connector/kafka/registry"},
-	"github.com/goccy/go-yaml":            {"internal/control/config"},
+	"go.yaml.in/yaml/v3":                  {"internal/control/config"},
 	"github.com/zeebo/xxh3":               {"internal/state/keygroup", "agg"},
 	"github.com/klauspost/compress":       {"internal/state/snapshot", "connector/internal/segmentlog", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
