@@ -190,6 +190,7 @@ var heavy = map[string][]string{
 	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/encoding/messagejson", "internal/encoding/protoshape", "internal/gotype/typewalk", "internal/server/sampling", "internal/control/setaside", "internal/testutil/prototest", "internal/testutil/prototest/trippb"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/testutil/prototest"},
 	"github.com/jackc":                    {"connector/postgres", "connector/postgres/internal/catalog", "connector/postgres/internal/client", "connector/postgres/internal/column", "connector/postgres/internal/logical"},
+	"github.com/spf13":                    {"cmd/weir/internal/command"},
 	"golang.org/x/term":                   {"runner", "cmd/weir/internal/command"},
 	"github.com/cockroachdb/pebble":       {"internal/state/lsm"},
 	module + "/internal/state/lsm":        {"internal/state/ondisk"},

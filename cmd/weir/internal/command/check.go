@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/storage/location"
@@ -31,58 +30,55 @@ Exit codes: 0 the snapshot can be restored, 1 it cannot or --strict found a
 warning, 2 usage error.
 `
 
-func (p *Program) check(ctx context.Context, args []string) error {
-	own, jobArgs := args, []string(nil)
-	if i := slices.Index(args, "--"); i >= 0 {
-		own, jobArgs = args[:i], args[i+1:]
-	}
-	f := newFlags(checkUsage)
+func (p *Program) check(f *flags) action {
 	var path string
-	f.StringVar(&path, "s", "", "")
-	f.long = map[string]string{"s": "restore"}
-	f.text(&path, "restore", "PATH", "The snapshot to check: the directory of a savepoint or checkpoint, or its _metadata file. Short form: -s.")
+	f.StringVarP(&path, "restore", "s", "", "")
+	f.describe("restore", "PATH", "The snapshot to check: the directory of a savepoint or checkpoint, or its _metadata file. Short form: -s.")
 	var strict bool
 	f.boolean(&strict, "strict", "Also exit with code 1 if the restore would drop state or may misread it.")
-	operands, proceed, err := f.parse(p.Stdout, own)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) != 1:
-		return misuse("check needs one program: weir check PROGRAM -s PATH")
-	case path == "":
-		return misuse("check needs a snapshot: weir check PROGRAM -s PATH")
-	}
-	if !location.IsURL(path) {
-		// Reject a local path that is not a snapshot before building or running the program. URLs
-		// are left to the program, which has the job's storage configuration.
-		if _, err := p.open(ctx, path); err != nil {
+	return func(ctx context.Context, operands []string) error {
+		var jobArgs []string
+		if dash := f.ArgsLenAtDash(); dash >= 0 {
+			operands, jobArgs = operands[:dash], operands[dash:]
+		}
+		switch {
+		case len(operands) != 1:
+			return misuse("check needs one program: weir check PROGRAM -s PATH")
+		case path == "":
+			return misuse("check needs a snapshot: weir check PROGRAM -s PATH")
+		}
+		if !location.IsURL(path) {
+			// Reject a local path that is not a snapshot before building or running the program. URLs
+			// are left to the program, which has the job's storage configuration.
+			if _, err := p.open(ctx, path); err != nil {
+				return err
+			}
+		}
+		program, remove, err := p.binary(ctx, operands[0])
+		if err != nil {
 			return err
 		}
+		defer remove()
+		if strict { // The job may have its own flag --strict.
+			jobArgs = append([]string{"--strict-restore"}, jobArgs...)
+		}
+		call := append([]string{"check", "--restore", path, "--output", f.output}, jobArgs...)
+		cmd := exec.CommandContext(ctx, program, call...)
+		cmd.Stdin = nil
+		cmd.Stdout = p.rawStdout
+		cmd.Stderr = p.rawStderr
+		err = cmd.Run()
+		var exit *exec.ExitError
+		switch {
+		case errors.As(err, &exit) && exit.ExitCode() == exitFailed:
+			return exitError{exitFailed, errQuiet}
+		case errors.As(err, &exit) && exit.ExitCode() == exitUsage:
+			return exitError{exitUsage, fmt.Errorf("%s rejected the arguments %q: check that it uses runner.Main and this version of Weir", operands[0], strings.Join(call, " "))}
+		case err != nil:
+			return fmt.Errorf("run %s: %w", operands[0], err)
+		}
+		return nil
 	}
-	program, remove, err := p.binary(ctx, operands[0])
-	if err != nil {
-		return err
-	}
-	defer remove()
-	if strict { // The job may have its own flag --strict.
-		jobArgs = append([]string{"--strict-restore"}, jobArgs...)
-	}
-	call := append([]string{"check", "--restore", path, "--output", f.output}, jobArgs...)
-	cmd := exec.CommandContext(ctx, program, call...)
-	cmd.Stdin = nil
-	cmd.Stdout = p.rawStdout
-	cmd.Stderr = p.rawStderr
-	err = cmd.Run()
-	var exit *exec.ExitError
-	switch {
-	case errors.As(err, &exit) && exit.ExitCode() == exitFailed:
-		return exitError{exitFailed, errQuiet}
-	case errors.As(err, &exit) && exit.ExitCode() == exitUsage:
-		return exitError{exitUsage, fmt.Errorf("%s rejected the arguments %q: check that it uses runner.Main and this version of Weir", operands[0], strings.Join(call, " "))}
-	case err != nil:
-		return fmt.Errorf("run %s: %w", operands[0], err)
-	}
-	return nil
 }
 
 // binary returns the path of the executable, and builds it first if path is a Go package directory.

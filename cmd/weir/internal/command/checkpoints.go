@@ -27,8 +27,7 @@ The list marks them as leftovers. --prune deletes them, unless the job, another
 job in the checkpoint directory or a running job on this machine needs them.
 `
 
-func (p *Program) checkpoints(ctx context.Context, args []string) error {
-	f := newFlags(checkpointsUsage)
+func (p *Program) checkpoints(f *flags) action {
 	var job string
 	var verify, prune bool
 	var address addressFlag
@@ -39,44 +38,42 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 		"leftover. Default: the current user's jobs on this machine.")
 	f.text(&address.access.CAFile, "ca", "FILE",
 		"With --address https://HOST:PORT: PEM file with the CA certificates to trust.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
-	}
-	if len(operands) != 1 {
-		return misuse("checkpoints needs one directory: weir checkpoints DIR")
-	}
-	if !prune && (address.address != "" || address.access.CAFile != "") {
-		return misuse("--address and --ca apply only to --prune")
-	}
-	dir, err := p.openDirectory(ctx, operands[0], job)
-	if err != nil {
-		return err
-	}
-	if prune {
-		return p.prune(ctx, dir, address, verify, f.output)
-	}
-	lines, err := dir.inspect(ctx, verify)
-	if err != nil {
-		return err
-	}
-	p = p.redacting()
-	if f.output == "json" {
-		err = p.writeJSON(struct {
-			Jobs []*recovery.Timeline `json:"jobs"`
-		}{lines})
-	} else {
-		for i, t := range lines {
-			if i > 0 {
-				fmt.Fprintln(p.Stdout)
-			}
-			writeTimeline(p.Stdout, t)
+	return func(ctx context.Context, operands []string) error {
+		if len(operands) != 1 {
+			return misuse("checkpoints needs one directory: weir checkpoints DIR")
 		}
+		if !prune && (address.address != "" || address.access.CAFile != "") {
+			return misuse("--address and --ca apply only to --prune")
+		}
+		dir, err := p.openDirectory(ctx, operands[0], job)
+		if err != nil {
+			return err
+		}
+		if prune {
+			return p.prune(ctx, dir, address, verify, f.output)
+		}
+		lines, err := dir.inspect(ctx, verify)
+		if err != nil {
+			return err
+		}
+		p = p.redacting()
+		if f.output == "json" {
+			err = p.writeJSON(struct {
+				Jobs []*recovery.Timeline `json:"jobs"`
+			}{lines})
+		} else {
+			for i, t := range lines {
+				if i > 0 {
+					fmt.Fprintln(p.Stdout)
+				}
+				writeTimeline(p.Stdout, t)
+			}
+		}
+		if corrupt := corruptPaths(lines); err == nil && verify && len(corrupt) > 0 {
+			err = fmt.Errorf("corrupt: %s", strings.Join(corrupt, ", "))
+		}
+		return err
 	}
-	if corrupt := corruptPaths(lines); err == nil && verify && len(corrupt) > 0 {
-		err = fmt.Errorf("corrupt: %s", strings.Join(corrupt, ", "))
-	}
-	return err
 }
 
 func corruptPaths(lines []*recovery.Timeline) (paths []string) {

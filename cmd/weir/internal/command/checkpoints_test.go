@@ -157,7 +157,7 @@ func TestWrongUsage(t *testing.T) {
 		"no command":                        {},
 		"unknown command \"x\"":             {"x"},
 		"needs one directory":               {"checkpoints"},
-		"unknown flag -x":                   {"checkpoints", empty, "-x"},
+		"unknown shorthand flag: 'x'":       {"checkpoints", empty, "-x"},
 		"must be one of text, json":         {"checkpoints", empty, "--output", "yaml"},
 		"list, commit or abort":             {"kafka-transactions"},
 		"unknown command kafka-transaction": {"kafka-transactions", "end"},

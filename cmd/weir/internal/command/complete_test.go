@@ -3,25 +3,44 @@
 package command
 
 import (
-	"flag"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
-// completions returns the values that completion offers at the end of line, separated by spaces.
+const (
+	completeCommand = cobra.ShellCompRequestCmd
+	// filesDirective is the line that tells the shell to complete a file name.
+	filesDirective = ":0"
+)
+
+// completions returns the values that a shell offers at the end of line, separated by spaces, or filesDirective.
 func completions(t *testing.T, runtimeDirs []string, line string) string {
 	t.Helper()
-	r := weirIn(t, runtimeDirs, "", append([]string{completeCommand}, strings.Split(line, " ")...)...)
-	if r.code != exitDone || r.err != "" {
+	words := strings.Split(line, " ")
+	r := weirIn(t, runtimeDirs, "", append([]string{completeCommand}, words...)...)
+	if r.code != exitDone {
 		t.Errorf("%q: exit code %d, %s", line, r.code, r.err)
+	}
+	typed := words[len(words)-1]
+	if _, value, isFlag := strings.Cut(typed, "="); isFlag {
+		typed = value
 	}
 	var values []string
 	for line := range strings.Lines(r.out) {
-		values = append(values, strings.Fields(line)[0])
+		value := strings.Fields(line)[0]
+		if value == filesDirective {
+			return value
+		}
+		if value[0] != ':' && strings.HasPrefix(value, typed) {
+			values = append(values, value)
+		}
 	}
 	return strings.Join(values, " ")
 }
@@ -36,11 +55,11 @@ func TestComplete(t *testing.T) {
 		"st":                             "status stop",
 		"help ver":                       "verify version",
 		"completion ":                    "bash zsh fish",
-		"kafka-transactions ":            "list commit abort",
+		"kafka-transactions ":            "abort commit list",
 		"kafka-transactions list --a":    "--all",
 		"kafka-transactions abort --a":   "--accept-duplicates --accept-loss",
 		"kafka-transactions list -D ":    "",
-		"dev ":                           "produce consume topics",
+		"dev ":                           "consume produce topics",
 		"status ":                        "pages",
 		"status --watch ":                "pages",
 		"status --output json ":          "pages",
@@ -49,7 +68,7 @@ func TestComplete(t *testing.T) {
 		"status --address " + url + " ":  "remote",
 		"status --address=" + url + " r": "remote",
 		"status --output ":               "text json",
-		"inspect --output=p":             "--output=parquet",
+		"inspect --output=p":             "parquet",
 		"stop pages --type ":             "canonical native",
 		"stop pages --savepoint ":        filesDirective,
 		"savepoint ":                     "pages",
@@ -57,7 +76,7 @@ func TestComplete(t *testing.T) {
 		"check job -s ":                  filesDirective,
 		"verify a b c":                   filesDirective,
 		"diff a b ":                      "",
-		"unknown ":                       "",
+		"check job -- ":                  filesDirective,
 	} {
 		if got := completions(t, []string{run}, line); got != want {
 			t.Errorf("%q: got %q, want %q", line, got, want)
@@ -66,30 +85,29 @@ func TestComplete(t *testing.T) {
 	weir(t, "", completeCommand, "stop", "--det").want(t, exitDone, "--detached\tDo not wait for the result\n")
 }
 
-func TestCompleteCoversAllFlags(t *testing.T) {
-	_, known, _ := strings.Cut(strings.Split(weir(t, "", "unknown").err, "\n")[0], "commands are ")
-	commands := strings.Fields(completions(t, nil, ""))
-	if want := strings.Fields(strings.NewReplacer(",", "", " and", "").Replace(known)); !slices.Equal(commands, want) {
-		t.Errorf("commands %q, want %q", commands, want)
-	}
-	for _, command := range slices.DeleteFunc(commands, func(c string) bool { return c == "help" || c == "completion" }) {
-		paths := [][]string{{command}}
-		for _, sub := range subcommands(command) {
-			paths = append(paths, []string{command, sub.value})
-		}
-		for _, path := range paths {
-			f := new(Program).flagsOf(t.Context(), path)
-			if f.usage == "" {
-				t.Errorf("%s does not reach flags.parse with --help", path)
+func TestEachFlagHasHelp(t *testing.T) {
+	p := new(Program)
+	for _, row := range p.commands() {
+		f := newFlags(&cobra.Command{})
+		row.declare(f)
+		f.VisitAll(func(declared *pflag.Flag) {
+			if f.rows[declared.Name].description == "" {
+				t.Errorf("%s: --%s has no help", row.name, declared.Name)
 			}
-			offered := strings.Fields(completions(t, nil, strings.Join(path, " ")+" --"))
-			f.VisitAll(func(declared *flag.Flag) {
-				if len(declared.Name) > 1 && !slices.Contains(offered, "--"+declared.Name) {
-					t.Errorf("%s: --%s is not offered", path, declared.Name)
-				}
-			})
-		}
+		})
 	}
+}
+
+func TestCompleteOffersAllCommands(t *testing.T) {
+	want := slices.Sorted(slices.Values(new(Program).subcommands()))
+	if got := strings.Fields(completions(t, nil, "")); !slices.Equal(got, want) {
+		t.Errorf("commands %q, want %q", got, want)
+	}
+}
+
+func TestCompletionScriptsOfCobra(t *testing.T) {
+	weir(t, "", "completion", "zsh").want(t, exitDone, "compdef _weir weir")
+	weir(t, "", "completion", "fish").want(t, exitDone, "complete -c weir")
 }
 
 func FuzzComplete(f *testing.F) {
@@ -115,16 +133,18 @@ func TestCompletionScriptInBash(t *testing.T) {
 exec 3>&1
 weir() { printf '[%s]' "$@" >&3; printf '%b' "$answer"; }
 try() { COMP_LINE=$1 COMP_POINT=${#1} answer=$3; _weir weir "$2"; echo " ${COMPREPLY[*]}"; }
-try 'weir st' st 'status\tShow\nstop\n'
-try 'weir stop --address host:8081 ' '' 'two words\n'
-try 'weir inspect a\ b --output=j' j '--output=json\n'
-try 'weir inspect ' '' ':files\n'
+try 'weir st' st 'list\nstatus\nstop\n:4\n'
+try 'weir stop --address host:8081 ' '' 'two words\n:4\n'
+try 'weir inspect a\ b --output=j' j 'text\njson\n:4\n'
+try 'weir inspect ' '' ':0\n'
+try 'weir stop a:b' b 'a:bc\n:4\n'
 `
 	out, err := exec.CommandContext(t.Context(), "bash", "--norc", "-c", script).CombinedOutput()
-	want := "[__complete][st] status stop\n" +
-		"[__complete][stop][--address][host:8081][] two\\ words\n" +
-		"[__complete][inspect][a b][--output=j] json\n" +
-		"[__complete][inspect][] \n"
+	want := "[__completeNoDesc][st] status stop\n" +
+		"[__completeNoDesc][stop][--address][host:8081][] two\\ words\n" +
+		"[__completeNoDesc][inspect][a b][--output=j] json\n" +
+		"[__completeNoDesc][inspect][] \n" +
+		"[__completeNoDesc][stop][a:b] bc\n"
 	if err != nil || string(out) != want {
 		t.Errorf("%v\ngot\n%swant\n%s", err, out, want)
 	}

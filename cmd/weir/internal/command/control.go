@@ -76,8 +76,8 @@ type request struct {
 }
 
 // newRequest declares the flags that all commands for one job share.
-func newRequest(usage string) *request {
-	r := &request{flags: newFlags(usage)}
+func newRequest(f *flags) *request {
+	r := &request{flags: f}
 	r.addressFlag.declare(r.flags)
 	return r
 }
@@ -105,17 +105,8 @@ func (r *request) declareWaiting() {
 	r.text(&r.trigger, "trigger", "ID", "Wait for the existing operation with this id instead of starting a new one. Results are kept for 5 minutes.")
 }
 
-// find parses the arguments, which may have at most n operands, and finds the job that the first
-// operand names.
-func (p *Program) find(ctx context.Context, r *request, args []string, n int) (operands []string, proceed bool, err error) {
-	operands, proceed, err = r.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return nil, false, err
-	}
-	return operands, true, p.findAmong(ctx, r, operands, n)
-}
-
-func (p *Program) findAmong(ctx context.Context, r *request, operands []string, n int) (err error) {
+// find finds the job that the first of at most n operands names.
+func (p *Program) find(ctx context.Context, r *request, operands []string, n int) (err error) {
 	switch {
 	case len(operands) == 0:
 		return misuse("missing job name or id; weir list shows the running jobs")
@@ -238,46 +229,44 @@ func (p *Program) printOutcome(r *request, o outcome, result string) error {
 	return nil
 }
 
-func (p *Program) savepoint(ctx context.Context, args []string) error {
-	r := newRequest(savepointUsage)
+func (p *Program) savepoint(f *flags) action {
+	r := newRequest(f)
 	r.declareWaiting()
 	var d disposeFlags
 	d.declare(r.flags)
 	var format string
 	r.savepointFormat(&format)
-	operands, proceed, err := r.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
-	}
-	if d.orphans != "" {
-		if len(operands) > 0 || d.path != "" || r.address != "" {
-			return misuse("--orphans only reads a directory, so it takes no job, --address or --dispose")
+	return func(ctx context.Context, operands []string) error {
+		if d.orphans != "" {
+			if len(operands) > 0 || d.path != "" || r.address != "" {
+				return misuse("--orphans only reads a directory, so it takes no job, --address or --dispose")
+			}
+			return p.orphans(ctx, r, d)
 		}
-		return p.orphans(ctx, r, d)
-	}
-	if d.path != "" {
-		if len(operands) > 0 {
-			return misuse("--dispose does not take a job: it deletes the savepoint at the given path")
+		if d.path != "" {
+			if len(operands) > 0 {
+				return misuse("--dispose does not take a job: it deletes the savepoint at the given path")
+			}
+			return p.dispose(ctx, r, d)
 		}
-		return p.dispose(ctx, r, d)
+		if err := p.find(ctx, r, operands, 2); err != nil {
+			return err
+		}
+		dir, err := r.directory(ctx, strings.Join(operands[1:], ""))
+		if err != nil {
+			return err
+		}
+		if format, err = formatType(format); err != nil {
+			return err
+		}
+		return p.runOperation(ctx, r, "savepoint", rest.KindSavepoint, func(trigger string) (string, error) {
+			return r.job.client.Savepoint(ctx, r.job.ID, rest.SavepointRequest{TargetDirectory: dir, FormatType: format, TriggerID: trigger})
+		})
 	}
-	if err := p.findAmong(ctx, r, operands, 2); err != nil {
-		return err
-	}
-	dir, err := r.directory(ctx, strings.Join(operands[1:], ""))
-	if err != nil {
-		return err
-	}
-	if format, err = formatType(format); err != nil {
-		return err
-	}
-	return p.runOperation(ctx, r, "savepoint", rest.KindSavepoint, func(trigger string) (string, error) {
-		return r.job.client.Savepoint(ctx, r.job.ID, rest.SavepointRequest{TargetDirectory: dir, FormatType: format, TriggerID: trigger})
-	})
 }
 
-func (p *Program) stop(ctx context.Context, args []string) error {
-	r := newRequest(stopUsage)
+func (p *Program) stop(f *flags) action {
+	r := newRequest(f)
 	r.declareWaiting()
 	var drain bool
 	var dir string
@@ -285,24 +274,26 @@ func (p *Program) stop(ctx context.Context, args []string) error {
 	r.text(&dir, "savepoint", "DIR", "Write the savepoint under DIR. Default: the job's execution.checkpointing.savepoint-dir.")
 	var format string
 	r.savepointFormat(&format)
-	if _, proceed, err := p.find(ctx, r, args, 1); err != nil || !proceed {
+	return func(ctx context.Context, operands []string) error {
+		if err := p.find(ctx, r, operands, 1); err != nil {
+			return err
+		}
+		dir, err := r.directory(ctx, dir)
+		if err != nil {
+			return err
+		}
+		if format, err = formatType(format); err != nil {
+			return err
+		}
+		err = p.runOperation(ctx, r, "stop", rest.KindSavepoint, func(trigger string) (string, error) {
+			return r.job.client.Stop(ctx, r.job.ID, rest.StopRequest{TargetDirectory: dir, Drain: drain, FormatType: format, TriggerID: trigger})
+		})
+		if err != nil && noDirectory(err) {
+			err = fmt.Errorf("%w. Pass --savepoint DIR. SIGTERM also stops the job, "+
+				"but keeps its state only if it has a checkpoint directory", err)
+		}
 		return err
 	}
-	dir, err := r.directory(ctx, dir)
-	if err != nil {
-		return err
-	}
-	if format, err = formatType(format); err != nil {
-		return err
-	}
-	err = p.runOperation(ctx, r, "stop", rest.KindSavepoint, func(trigger string) (string, error) {
-		return r.job.client.Stop(ctx, r.job.ID, rest.StopRequest{TargetDirectory: dir, Drain: drain, FormatType: format, TriggerID: trigger})
-	})
-	if err != nil && noDirectory(err) {
-		err = fmt.Errorf("%w. Pass --savepoint DIR. SIGTERM also stops the job, "+
-			"but keeps its state only if it has a checkpoint directory", err)
-	}
-	return err
 }
 
 func noDirectory(err error) bool {
@@ -310,45 +301,49 @@ func noDirectory(err error) bool {
 	return errors.As(err, &refused) && strings.Contains(refused.Text, "no savepoint directory")
 }
 
-func (p *Program) checkpoint(ctx context.Context, args []string) error {
-	r := newRequest(checkpointUsage)
+func (p *Program) checkpoint(f *flags) action {
+	r := newRequest(f)
 	r.declareWaiting()
-	if _, proceed, err := p.find(ctx, r, args, 1); err != nil || !proceed {
-		return err
+	return func(ctx context.Context, operands []string) error {
+		if err := p.find(ctx, r, operands, 1); err != nil {
+			return err
+		}
+		return p.runOperation(ctx, r, "checkpoint", rest.KindCheckpoint, func(trigger string) (string, error) {
+			return r.job.client.Checkpoint(ctx, r.job.ID, rest.CheckpointRequest{TriggerID: trigger})
+		})
 	}
-	return p.runOperation(ctx, r, "checkpoint", rest.KindCheckpoint, func(trigger string) (string, error) {
-		return r.job.client.Checkpoint(ctx, r.job.ID, rest.CheckpointRequest{TriggerID: trigger})
-	})
 }
 
-func (p *Program) cancel(ctx context.Context, args []string) error {
-	r := newRequest(cancelUsage)
+func (p *Program) cancel(f *flags) action {
+	r := newRequest(f)
 	r.ends = true
 	r.boolean(&r.detached, "detached", "Do not wait until the job has ended.")
-	if _, proceed, err := p.find(ctx, r, args, 1); err != nil || !proceed {
-		return err
-	}
-	if err := r.job.client.Cancel(ctx, r.job.ID); err != nil {
-		return fmt.Errorf("cancel job %s: %w", r.job.Name, r.job.explain(err))
-	}
-	state := rest.Canceling
-	if !r.detached {
-		last, err := r.job.client.WaitForEnd(ctx, r.job.ID)
-		switch {
-		case err != nil:
-			return fmt.Errorf("cancel job %s: cancellation was requested, but the job has not ended yet: %w", r.job.Name, err)
-		case last == "", last == rest.Canceling: // the process has ended
-			last = rest.Canceled
+	return func(ctx context.Context, operands []string) error {
+		if err := p.find(ctx, r, operands, 1); err != nil {
+			return err
 		}
-		state = last
+		if err := r.job.client.Cancel(ctx, r.job.ID); err != nil {
+			return fmt.Errorf("cancel job %s: %w", r.job.Name, r.job.explain(err))
+		}
+		state := rest.Canceling
+		if !r.detached {
+			last, err := r.job.client.WaitForEnd(ctx, r.job.ID)
+			switch {
+			case err != nil:
+				return fmt.Errorf("cancel job %s: cancellation was requested, but the job has not ended yet: %w", r.job.Name, err)
+			case last == "", last == rest.Canceling: // the process has ended
+				last = rest.Canceled
+			}
+			state = last
+		}
+		if r.output == "json" {
+			return p.writeJSON(struct {
+				Job   string        `json:"job"`
+				ID    string        `json:"id"`
+				State rest.JobState `json:"state"`
+			}{r.job.Name, r.job.ID, state})
+		}
+		printable.Fprintf(p.Stderr, "Job %s is %s.\n", r.job.Name, state)
+		return nil
 	}
-	if r.output == "json" {
-		return p.writeJSON(struct {
-			Job   string        `json:"job"`
-			ID    string        `json:"id"`
-			State rest.JobState `json:"state"`
-		}{r.job.Name, r.job.ID, state})
-	}
-	printable.Fprintf(p.Stderr, "Job %s is %s.\n", r.job.Name, state)
-	return nil
 }

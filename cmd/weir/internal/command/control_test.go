@@ -299,7 +299,7 @@ func TestWrongUseOfJobCommands(t *testing.T) {
 		"unexpected argument \"y\"":               {"checkpoint", "x", "y"},
 		"unexpected argument \"z\"":               {"savepoint", "x", "y", "z"},
 		"unexpected argument \"x\"":               {"list", "x"},
-		"unknown flag -drain":                     {"cancel", "x", "--drain"},
+		"unknown flag: --drain":                   {"cancel", "x", "--drain"},
 		"--output \"yaml\": must be one of":       {"list", "--output", "yaml"},
 	} {
 		weir(t, "", args...).want(t, exitUsage, want)
@@ -315,7 +315,7 @@ func TestInterruptedWait(t *testing.T) {
 		t.Fatalf("found %v, %v", all, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	r := &request{flags: newFlags(""), job: all[0]}
+	r := &request{flags: &flags{}, job: all[0]}
 	var trigger string
 	err = (&Program{}).runOperation(ctx, r, "savepoint", rest.KindSavepoint, func(id string) (string, error) {
 		trigger, err = all[0].client.Savepoint(ctx, l.id, rest.SavepointRequest{TriggerID: id})

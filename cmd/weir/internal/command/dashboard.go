@@ -34,37 +34,35 @@ a generated token. The charts begin when the command starts.
 // dashboardRefresh is the pause between two queries of the cluster.
 const dashboardRefresh = 2 * time.Second
 
-func (p *Program) dashboard(ctx context.Context, args []string) error {
-	f := newFlags(dashboardUsage)
+func (p *Program) dashboard(f *flags) action {
 	var where addressFlag
 	where.declare(f)
 	port := f.Uint("port", 0, "")
 	f.describe("port", "N", "For a job on Flink: the local port. Default: a free port.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) != 1:
-		return misuse("expected one job name or id, as shown by weir list")
-	case *port > math.MaxUint16:
-		return misuse("--port %d: must be at most %d", *port, math.MaxUint16)
-	}
-	j, err := p.findJob(ctx, where, operands[0], true)
-	if err != nil {
-		return err
-	}
-	announce := func(address, token string) error {
-		link := dashboard.Link(address, token)
-		if f.output == "json" {
-			return p.writeJSON(map[string]string{"url": address + "/", "link": link})
+	return func(ctx context.Context, operands []string) error {
+		switch {
+		case len(operands) != 1:
+			return misuse("expected one job name or id, as shown by weir list")
+		case *port > math.MaxUint16:
+			return misuse("--port %d: must be at most %d", *port, math.MaxUint16)
 		}
-		_, err := fmt.Fprintln(p.Stdout, link)
-		return err
+		j, err := p.findJob(ctx, where, operands[0], true)
+		if err != nil {
+			return err
+		}
+		announce := func(address, token string) error {
+			link := dashboard.Link(address, token)
+			if f.output == "json" {
+				return p.writeJSON(map[string]string{"url": address + "/", "link": link})
+			}
+			_, err := fmt.Fprintln(p.Stdout, link)
+			return err
+		}
+		if !j.onFlink {
+			return announce(j.client.Address(), j.token)
+		}
+		return p.serveDashboard(ctx, j, *port, announce)
 	}
-	if !j.onFlink {
-		return announce(j.client.Address(), j.token)
-	}
-	return p.serveDashboard(ctx, j, *port, announce)
 }
 
 // serveDashboard serves the dashboard of a job on Flink until ctx ends.

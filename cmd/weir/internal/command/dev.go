@@ -36,8 +36,8 @@ const (
 	devDir  = ".weir-dev"
 )
 
-func (p *Program) devServe(ctx context.Context, args []string) error {
-	f := newDevFlags(devUsage, "Listen on this port; 0 chooses a free port. Default 9092.")
+func (p *Program) devServe(common *flags) action {
+	f := newDevFlags(common, "Listen on this port; 0 chooses a free port. Default 9092.")
 	config := devbroker.Config{Dir: devDir, Topics: map[string]int{}, Log: func(line string) { fmt.Fprintln(p.Stderr, line) }}
 	f.text(&config.Dir, "dir", "DIR", "Keep the data in this directory. Default "+devDir+".")
 	f.Func("topic", "", func(value string) error {
@@ -46,30 +46,30 @@ func (p *Program) devServe(ctx context.Context, args []string) error {
 		return err
 	})
 	f.describe("topic", "NAME[:PARTITIONS]", "Create this topic, by default with 1 partition. May be given several times.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) > 0:
-		return misuse("unknown command dev %s; commands are %s, and they precede their flags", operands[0], listSubcommands("dev"))
-	case config.Dir == "":
-		return misuse("--dir is empty: name a directory")
+	return func(ctx context.Context, operands []string) error {
+		switch {
+		case len(operands) > 0:
+			return misuse("unknown command dev %s; commands are %s", operands[0], p.listSubcommands("dev"))
+		case config.Dir == "":
+			return misuse("--dir is empty: name a directory")
+		}
+		var err error
+		if config.Dir, err = filepath.Abs(config.Dir); err != nil {
+			return err
+		}
+		config.Port = f.port
+		broker, err := devbroker.Start(config)
+		if errors.Is(err, devbroker.ErrListen) {
+			return fmt.Errorf("%w; stop the program that uses port %d, or choose another port with --port", err, f.port)
+		}
+		if err != nil {
+			return err
+		}
+		if err = p.announceBroker(broker.Addr(), config.Dir, f.output); err == nil {
+			<-ctx.Done()
+		}
+		return errors.Join(err, broker.Close())
 	}
-	if config.Dir, err = filepath.Abs(config.Dir); err != nil {
-		return err
-	}
-	config.Port = f.port
-	broker, err := devbroker.Start(config)
-	if errors.Is(err, devbroker.ErrListen) {
-		return fmt.Errorf("%w; stop the program that uses port %d, or choose another port with --port", err, f.port)
-	}
-	if err != nil {
-		return err
-	}
-	if err = p.announceBroker(broker.Addr(), config.Dir, f.output); err == nil {
-		<-ctx.Done()
-	}
-	return errors.Join(err, broker.Close())
 }
 
 // parseTopicFlag parses NAME or NAME:PARTITIONS.
@@ -113,8 +113,8 @@ type devFlags struct {
 
 const devClientPort = "The port of the broker on 127.0.0.1. Default 9092."
 
-func newDevFlags(usage, portHelp string) *devFlags {
-	f := &devFlags{newFlags(usage), devPort}
+func newDevFlags(common *flags, portHelp string) *devFlags {
+	f := &devFlags{common, devPort}
 	f.Func("port", "", func(value string) error {
 		port, err := strconv.ParseUint(value, 10, 16)
 		if err != nil {

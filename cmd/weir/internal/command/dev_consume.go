@@ -25,51 +25,49 @@ Bytes are written unchanged to a pipe or file, and are escaped on a terminal. Wi
 value. A key or value that is not UTF-8 is in key_base64 or value_base64 instead.
 `
 
-func (p *Program) devConsume(ctx context.Context, args []string) error {
-	f := newDevFlags(devConsumeUsage, devClientPort)
+func (p *Program) devConsume(common *flags) action {
+	f := newDevFlags(common, devClientPort)
 	var follow bool
 	w := recordWriter{out: bufio.NewWriter(p.rawStdout), escape: p.Terminal}
 	f.boolean(&follow, "follow", "Keep printing new records until Ctrl-C.")
 	f.text(&w.separator, "key-separator", "TEXT", "Print each record's key and TEXT before its value.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
-	}
-	name, err := topicOperand("consume", operands)
-	if err != nil {
-		return err
-	}
-	w.json = f.output == "json"
-	if w.json && w.separator != "" {
-		return misuse("--key-separator does not apply to --output json, which always has the key")
-	}
-	err = f.withClient(ctx, func(client *devbroker.Client) error {
-		topic, err := client.Topic(ctx, name)
-		switch missing := errors.Is(err, devbroker.ErrNoTopic); {
-		case missing && follow:
-			fmt.Fprintf(p.Stderr, "Waiting for topic %s, which does not exist yet.\n", name)
-		case missing:
-			return fmt.Errorf("%w; list the topics with \"weir dev topics\", or wait for it with --follow", err)
-		case err != nil:
+	return func(ctx context.Context, operands []string) error {
+		name, err := topicOperand("consume", operands)
+		if err != nil {
 			return err
 		}
-		if follow {
-			return client.Follow(ctx, name, w.write)
+		w.json = f.output == "json"
+		if w.json && w.separator != "" {
+			return misuse("--key-separator does not apply to --output json, which always has the key")
 		}
-		if err := client.Read(ctx, topic, w.write); err != nil {
-			return err
-		}
-		for i, offsets := range topic.Partitions {
-			if offsets.Stable < offsets.End {
-				fmt.Fprintf(p.Stderr, "An open transaction hides the records of partition %d from offset %d. A job commits its transaction after its next checkpoint.\n", i, offsets.Stable)
+		err = f.withClient(ctx, func(client *devbroker.Client) error {
+			topic, err := client.Topic(ctx, name)
+			switch missing := errors.Is(err, devbroker.ErrNoTopic); {
+			case missing && follow:
+				fmt.Fprintf(p.Stderr, "Waiting for topic %s, which does not exist yet.\n", name)
+			case missing:
+				return fmt.Errorf("%w; list the topics with \"weir dev topics\", or wait for it with --follow", err)
+			case err != nil:
+				return err
 			}
+			if follow {
+				return client.Follow(ctx, name, w.write)
+			}
+			if err := client.Read(ctx, topic, w.write); err != nil {
+				return err
+			}
+			for i, offsets := range topic.Partitions {
+				if offsets.Stable < offsets.End {
+					fmt.Fprintf(p.Stderr, "An open transaction hides the records of partition %d from offset %d. A job commits its transaction after its next checkpoint.\n", i, offsets.Stable)
+				}
+			}
+			return nil
+		})
+		if follow && errors.Is(err, context.Cause(ctx)) {
+			return nil // Ctrl-C is the normal end of --follow.
 		}
-		return nil
-	})
-	if follow && errors.Is(err, context.Cause(ctx)) {
-		return nil // Ctrl-C is the normal end of --follow.
+		return err
 	}
-	return err
 }
 
 // recordWriter prints one line per record.

@@ -35,39 +35,38 @@ type produced struct {
 	EmptyLines int    `json:"empty_lines"`
 }
 
-func (p *Program) devProduce(ctx context.Context, args []string) error {
-	f := newDevFlags(devProduceUsage, devClientPort)
+func (p *Program) devProduce(common *flags) action {
+	f := newDevFlags(common, devClientPort)
 	var separator string
 	f.text(&separator, "key-separator", "TEXT", "Split each line at the first TEXT into a key and a value.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
-	}
-	var result produced
-	if result.Topic, err = topicOperand("produce", operands); err != nil {
-		return err
-	}
-	err = f.withClient(ctx, func(client *devbroker.Client) error {
-		if p.Interactive {
-			fmt.Fprintln(p.Stderr, "Type one record per line. Ctrl-D ends the input.")
+	return func(ctx context.Context, operands []string) error {
+		topic, err := topicOperand("produce", operands)
+		if err != nil {
+			return err
 		}
-		if err := produceLines(ctx, client, p.Stdin, separator, &result); err != nil {
-			return fmt.Errorf("producing to %s, after %s: %w", result.Topic, humanize.Count(result.Records, "acknowledged record"), err)
+		result := produced{Topic: topic}
+		err = f.withClient(ctx, func(client *devbroker.Client) error {
+			if p.Interactive {
+				fmt.Fprintln(p.Stderr, "Type one record per line. Ctrl-D ends the input.")
+			}
+			if err := produceLines(ctx, client, p.Stdin, separator, &result); err != nil {
+				return fmt.Errorf("producing to %s, after %s: %w", result.Topic, humanize.Count(result.Records, "acknowledged record"), err)
+			}
+			return nil
+		})
+		switch {
+		case err != nil:
+			return err
+		case f.output == "json":
+			return p.writeJSON(result)
 		}
-		return nil
-	})
-	switch {
-	case err != nil:
+		var skipped string
+		if result.EmptyLines > 0 {
+			skipped = " and skipped " + humanize.Count(result.EmptyLines, "empty line")
+		}
+		_, err = fmt.Fprintf(p.Stdout, "Produced %s to %s%s.\n", humanize.Count(result.Records, "record"), result.Topic, skipped)
 		return err
-	case f.output == "json":
-		return p.writeJSON(result)
 	}
-	var skipped string
-	if result.EmptyLines > 0 {
-		skipped = " and skipped " + humanize.Count(result.EmptyLines, "empty line")
-	}
-	_, err = fmt.Fprintf(p.Stdout, "Produced %s to %s%s.\n", humanize.Count(result.Records, "record"), result.Topic, skipped)
-	return err
 }
 
 // produceLines writes the lines of in to result.Topic and counts them in result. If a line is

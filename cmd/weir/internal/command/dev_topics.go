@@ -23,41 +23,39 @@ type topicInfo struct {
 	Uncommitted int64  `json:"uncommitted"`
 }
 
-func (p *Program) devTopics(ctx context.Context, args []string) error {
-	f := newDevFlags(devTopicsUsage, devClientPort)
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) > 0:
-		return misuse("unexpected argument %q", operands[0])
-	}
-	infos := []topicInfo{}
-	err = f.withClient(ctx, func(client *devbroker.Client) error {
-		topics, err := client.Topics(ctx)
-		for _, t := range topics {
-			info := topicInfo{Name: t.Name, Partitions: len(t.Partitions)}
-			for _, o := range t.Partitions {
-				info.Offsets += o.End - o.Start
-				info.Uncommitted += o.End - o.Stable
-			}
-			infos = append(infos, info)
+func (p *Program) devTopics(common *flags) action {
+	f := newDevFlags(common, devClientPort)
+	return func(ctx context.Context, operands []string) error {
+		if len(operands) > 0 {
+			return misuse("unexpected argument %q", operands[0])
 		}
-		return err
-	})
-	switch {
-	case err != nil:
-		return err
-	case f.output == "json":
-		return p.writeJSON(infos)
-	case len(infos) == 0:
-		fmt.Fprintln(p.Stdout, "No topics.")
+		infos := []topicInfo{}
+		err := f.withClient(ctx, func(client *devbroker.Client) error {
+			topics, err := client.Topics(ctx)
+			for _, t := range topics {
+				info := topicInfo{Name: t.Name, Partitions: len(t.Partitions)}
+				for _, o := range t.Partitions {
+					info.Offsets += o.End - o.Start
+					info.Uncommitted += o.End - o.Stable
+				}
+				infos = append(infos, info)
+			}
+			return err
+		})
+		switch {
+		case err != nil:
+			return err
+		case f.output == "json":
+			return p.writeJSON(infos)
+		case len(infos) == 0:
+			fmt.Fprintln(p.Stdout, "No topics.")
+			return nil
+		}
+		t := table{head: []string{"TOPIC", "PARTITIONS", "OFFSETS", "UNCOMMITTED"}}
+		for _, info := range infos {
+			t.add(nil, info.Name, strconv.Itoa(info.Partitions), humanize.Thousands(info.Offsets), humanize.Thousands(info.Uncommitted))
+		}
+		t.write(p.Stdout)
 		return nil
 	}
-	t := table{head: []string{"TOPIC", "PARTITIONS", "OFFSETS", "UNCOMMITTED"}}
-	for _, info := range infos {
-		t.add(nil, info.Name, strconv.Itoa(info.Partitions), humanize.Thousands(info.Offsets), humanize.Thousands(info.Uncommitted))
-	}
-	t.write(p.Stdout)
-	return nil
 }

@@ -54,9 +54,8 @@ type inspection struct {
 	limit      int
 }
 
-func (p *Program) inspect(ctx context.Context, args []string) error {
-	f := newFlags(inspectUsage)
-	f.forms = []string{"text", "table", "json", "csv", "parquet"}
+func (p *Program) inspect(f *flags) action {
+	f.choices["output"] = []string{"text", "table", "json", "csv", "parquet"}
 	f.describe("output", "FORMAT", "Output format: text (or table) or json. With --state, json prints one entry per line, and csv and parquet are also available. Default text.")
 	var in inspection
 	f.text(&in.state, "state", "OPERATOR/STATE", "Show the entries of one state, named as in the States table. Timers are named event-timers and processing-timers.")
@@ -66,40 +65,39 @@ func (p *Program) inspect(ctx context.Context, args []string) error {
 	f.describe("limit", "N", "Show only the first N entries of each state. Default 0, which shows all.")
 	f.BoolVar(&in.raw, "raw", false, "")
 	f.describe("raw", "", "With --output csv, write text unchanged. By default, text that a spreadsheet would run as a formula is prefixed with an apostrophe.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) != 1:
-		return misuse("inspect needs one snapshot: weir inspect PATH")
-	case in.state == "" && !in.keyed && in.limit != 0:
-		return misuse("--limit needs --state OPERATOR/STATE or --key KEY")
-	case in.state == "" && (f.output == "csv" || f.output == "parquet"):
-		return misuse("--output %s needs --state OPERATOR/STATE", f.output)
-	case in.raw && f.output != "csv":
-		return misuse("--raw needs --output csv")
-	case in.limit < 0:
-		return misuse("--limit %d: must not be negative", in.limit)
+	return func(ctx context.Context, operands []string) error {
+		switch {
+		case len(operands) != 1:
+			return misuse("inspect needs one snapshot: weir inspect PATH")
+		case in.state == "" && !in.keyed && in.limit != 0:
+			return misuse("--limit needs --state OPERATOR/STATE or --key KEY")
+		case in.state == "" && (f.output == "csv" || f.output == "parquet"):
+			return misuse("--output %s needs --state OPERATOR/STATE", f.output)
+		case in.raw && f.output != "csv":
+			return misuse("--raw needs --output csv")
+		case in.limit < 0:
+			return misuse("--limit %d: must not be negative", in.limit)
+		}
+		s, err := p.openSnapshotOrNewest(ctx, operands[0])
+		if err != nil {
+			return err
+		}
+		if in.state != "" {
+			return p.entries(ctx, s, in, f.output)
+		}
+		if in.keyed {
+			return p.inspectKey(ctx, s, in, f.output)
+		}
+		info, err := s.Info(ctx)
+		if err != nil {
+			return err
+		}
+		if f.output == "json" {
+			return p.writeJSON(info)
+		}
+		writeInfo(p.Stdout, info)
+		return nil
 	}
-	s, err := p.openSnapshotOrNewest(ctx, operands[0])
-	if err != nil {
-		return err
-	}
-	if in.state != "" {
-		return p.entries(ctx, s, in, f.output)
-	}
-	if in.keyed {
-		return p.inspectKey(ctx, s, in, f.output)
-	}
-	info, err := s.Info(ctx)
-	if err != nil {
-		return err
-	}
-	if f.output == "json" {
-		return p.writeJSON(info)
-	}
-	writeInfo(p.Stdout, info)
-	return nil
 }
 
 func writeInfo(w io.Writer, info *savepoint.Info) {

@@ -205,51 +205,48 @@ type listed struct {
 	Error string `json:"error,omitempty"`
 }
 
-func (p *Program) list(ctx context.Context, args []string) error {
-	f := newFlags(listUsage)
+func (p *Program) list(f *flags) action {
 	var w addressFlag
 	w.declare(f)
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
-	}
-	if len(operands) > 0 {
-		return misuse("unexpected argument %q", operands[0])
-	}
-	all, err := p.jobs(ctx, w)
-	if err != nil {
-		return err
-	}
-	jobs := []listed{}
-	for _, j := range all {
-		l := listed{ID: j.ID, Name: j.Name, State: j.State, Started: j.StartTime, DurationMS: j.Duration, URL: j.url, PID: j.pid}
-		if j.denial != nil {
-			fmt.Fprintf(p.Stderr, "weir: %v\n", j.denial)
-			l.Error = j.denial.Error()
+	return func(ctx context.Context, operands []string) error {
+		if len(operands) > 0 {
+			return misuse("unexpected argument %q", operands[0])
+		}
+		all, err := p.jobs(ctx, w)
+		if err != nil {
+			return err
+		}
+		jobs := []listed{}
+		for _, j := range all {
+			l := listed{ID: j.ID, Name: j.Name, State: j.State, Started: j.StartTime, DurationMS: j.Duration, URL: j.url, PID: j.pid}
+			if j.denial != nil {
+				fmt.Fprintf(p.Stderr, "weir: %v\n", j.denial)
+				l.Error = j.denial.Error()
+				jobs = append(jobs, l)
+				continue
+			}
+			c, err := j.client.Checkpoints(ctx, j.ID)
+			var refused *rest.RefusedError
+			if err != nil && !errors.As(err, &refused) {
+				printable.Fprintf(p.Stderr, "weir: job %s does not respond: %v\n", j.Name, err)
+				continue
+			}
+			l.Checkpoints = c.Counts
+			l.LastCheckpoint = c.Latest.Completed
+			l.LastSavepoint = c.Latest.Savepoint
+			if j.onFlink && l.LastSavepoint != nil {
+				l.LastSavepoint.Path = flink.WeirSavepoint(l.LastSavepoint.Path)
+			}
 			jobs = append(jobs, l)
-			continue
 		}
-		c, err := j.client.Checkpoints(ctx, j.ID)
-		var refused *rest.RefusedError
-		if err != nil && !errors.As(err, &refused) {
-			printable.Fprintf(p.Stderr, "weir: job %s does not respond: %v\n", j.Name, err)
-			continue
+		if f.output == "json" {
+			return p.writeJSON(struct {
+				Jobs []listed `json:"jobs"`
+			}{jobs})
 		}
-		l.Checkpoints = c.Counts
-		l.LastCheckpoint = c.Latest.Completed
-		l.LastSavepoint = c.Latest.Savepoint
-		if j.onFlink && l.LastSavepoint != nil {
-			l.LastSavepoint.Path = flink.WeirSavepoint(l.LastSavepoint.Path)
-		}
-		jobs = append(jobs, l)
+		p.writeJobs(jobs)
+		return nil
 	}
-	if f.output == "json" {
-		return p.writeJSON(struct {
-			Jobs []listed `json:"jobs"`
-		}{jobs})
-	}
-	p.writeJobs(jobs)
-	return nil
 }
 
 func (p *Program) writeJobs(jobs []listed) {

@@ -17,10 +17,7 @@ type kafkaFlags struct {
 func (k *kafkaFlags) declare(f *flags) {
 	f.text(&k.servers, "bootstrap-servers", "HOST:PORT,…", "Bootstrap brokers. Default: kafka.bootstrap.servers, or localhost:9092.")
 	f.text(&k.configFile, "config", "FILE", "Read the kafka.* keys from this job configuration file.")
-	f.Func("D", "", func(option string) error {
-		k.options = append(k.options, option)
-		return nil
-	})
+	f.StringArrayVarP(&k.options, "D", "D", nil, "")
 	f.describe("D", "KEY=VALUE", "Set a kafka.* key. May be given several times.")
 }
 

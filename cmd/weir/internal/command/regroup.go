@@ -22,37 +22,34 @@ sorted in TMPDIR, which needs room for twice the uncompressed state of the
 largest operator. Keyed raw state is refused.
 `
 
-func (p *Program) regroup(ctx context.Context, args []string) error {
-	f := newFlags(regroupUsage)
+func (p *Program) regroup(f *flags) action {
 	var number string
 	var worldReadable bool
 	f.text(&number, "max-parallelism", "N", "The new number of key groups, from 1 to 32768. Required.")
 	f.boolean(&worldReadable, "world-readable", "Give all users access to a local DIR, as far as the umask allows.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
+	return func(ctx context.Context, operands []string) error {
+		if len(operands) != 2 || operands[1] == "" || number == "" {
+			return misuse("regroup needs a snapshot, a new directory and a number: weir regroup PATH DIR --max-parallelism N")
+		}
+		groups, err := strconv.Atoi(number)
+		if err != nil || keygroup.Check(1, groups) != nil {
+			return misuse("--max-parallelism %q: must be a number from 1 to %d", number, keygroup.MaxGroups)
+		}
+		p.opener.WorldReadable = worldReadable
+		path, err := p.writeRegrouped(ctx, operands[0], operands[1], groups)
+		if err != nil {
+			return err
+		}
+		if f.output == "json" {
+			return p.writeJSON(struct {
+				Path           string `json:"path"`
+				MaxParallelism int    `json:"max_parallelism"`
+			}{path, groups})
+		}
+		fmt.Fprintf(p.Stderr, "Wrote a savepoint with the max parallelism %d. Start the job with -s and this path:\n", groups)
+		fmt.Fprintln(p.Stdout, path)
+		return nil
 	}
-	if len(operands) != 2 || operands[1] == "" || number == "" {
-		return misuse("regroup needs a snapshot, a new directory and a number: weir regroup PATH DIR --max-parallelism N")
-	}
-	groups, err := strconv.Atoi(number)
-	if err != nil || keygroup.Check(1, groups) != nil {
-		return misuse("--max-parallelism %q: must be a number from 1 to %d", number, keygroup.MaxGroups)
-	}
-	p.opener.WorldReadable = worldReadable
-	path, err := p.writeRegrouped(ctx, operands[0], operands[1], groups)
-	if err != nil {
-		return err
-	}
-	if f.output == "json" {
-		return p.writeJSON(struct {
-			Path           string `json:"path"`
-			MaxParallelism int    `json:"max_parallelism"`
-		}{path, groups})
-	}
-	fmt.Fprintf(p.Stderr, "Wrote a savepoint with the max parallelism %d. Start the job with -s and this path:\n", groups)
-	fmt.Fprintln(p.Stdout, path)
-	return nil
 }
 
 // writeRegrouped returns the normalized path of the new savepoint.

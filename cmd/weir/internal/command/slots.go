@@ -50,63 +50,60 @@ func (d *postgresFlags) bind(ctx context.Context, environ []string) (_ context.C
 	return jobcontext.With(ctx, func(v *jobcontext.Values) { v.Postgres = settings }), nil
 }
 
-func (p *Program) listSlots(ctx context.Context, args []string) error {
-	f := newFlags(listSlotsUsage)
+func (p *Program) listSlots(f *flags) action {
 	var database postgresFlags
 	database.declare(f)
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
+	return func(ctx context.Context, operands []string) error {
+		if len(operands) > 0 {
+			return misuse("unexpected argument %q; the commands of postgres-slots are %s", operands[0], p.listSubcommands("postgres-slots"))
+		}
+		ctx, err := database.bind(ctx, p.Environ)
+		if err != nil {
+			return err
+		}
+		slots, err := postgres.Slots(ctx, postgres.URL(database.url))
+		if err != nil {
+			return err
+		}
+		if f.output == "json" {
+			return p.writeJSON(map[string]any{"slots": slots})
+		}
+		t := table{head: []string{"slot", "state", "retained WAL"}}
+		for _, s := range slots {
+			t.add(nil, s.Name, s.State, humanize.BinarySize(s.RetainedBytes))
+		}
+		t.write(p.Stdout)
+		return nil
 	}
-	if len(operands) > 0 {
-		return misuse("unexpected argument %q; the commands of postgres-slots are %s", operands[0], listSubcommands("postgres-slots"))
-	}
-	if ctx, err = database.bind(ctx, p.Environ); err != nil {
-		return err
-	}
-	slots, err := postgres.Slots(ctx, postgres.URL(database.url))
-	if err != nil {
-		return err
-	}
-	if f.output == "json" {
-		return p.writeJSON(map[string]any{"slots": slots})
-	}
-	t := table{head: []string{"slot", "state", "retained WAL"}}
-	for _, s := range slots {
-		t.add(nil, s.Name, s.State, humanize.BinarySize(s.RetainedBytes))
-	}
-	t.write(p.Stdout)
-	return nil
 }
 
-func (p *Program) dropSlot(ctx context.Context, args []string) error {
-	f := newFlags(dropSlotUsage)
+func (p *Program) dropSlot(f *flags) action {
 	var database postgresFlags
 	var yes bool
 	database.declare(f)
 	f.boolean(&yes, "yes", "Do not ask for confirmation.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) != 1:
-		return misuse("postgres-slots drop needs the name of one slot")
-	case !yes && (!p.Interactive || f.output == "json"):
-		return misuse("cannot prompt for confirmation: check the slot with \"list\", then add --yes")
+	return func(ctx context.Context, operands []string) error {
+		switch {
+		case len(operands) != 1:
+			return misuse("postgres-slots drop needs the name of one slot")
+		case !yes && (!p.Interactive || f.output == "json"):
+			return misuse("cannot prompt for confirmation: check the slot with \"list\", then add --yes")
+		}
+		ctx, err := database.bind(ctx, p.Environ)
+		if err != nil {
+			return err
+		}
+		slot := operands[0]
+		if !yes && !p.confirmed(ctx, "The job will need a new snapshot. Drop "+slot) {
+			return errNothingDone
+		}
+		if err := postgres.DropSlot(ctx, slot, postgres.URL(database.url)); err != nil {
+			return err
+		}
+		if f.output == "json" {
+			return p.writeJSON(map[string]string{"dropped": slot})
+		}
+		fmt.Fprintf(p.Stdout, "%s: dropped\n", slot)
+		return nil
 	}
-	if ctx, err = database.bind(ctx, p.Environ); err != nil {
-		return err
-	}
-	slot := operands[0]
-	if !yes && !p.confirmed(ctx, "The job will need a new snapshot. Drop "+slot) {
-		return errNothingDone
-	}
-	if err := postgres.DropSlot(ctx, slot, postgres.URL(database.url)); err != nil {
-		return err
-	}
-	if f.output == "json" {
-		return p.writeJSON(map[string]string{"dropped": slot})
-	}
-	fmt.Fprintf(p.Stdout, "%s: dropped\n", slot)
-	return nil
 }

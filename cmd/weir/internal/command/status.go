@@ -46,8 +46,7 @@ type jobStatus struct {
 
 func (s jobStatus) standsBy() bool { return s.report.Health.Rule == "standing-by" }
 
-func (p *Program) status(ctx context.Context, args []string) error {
-	f := newFlags(statusUsage)
+func (p *Program) status(f *flags) action {
 	var where addressFlag
 	where.declare(f)
 	var watch, parts bool
@@ -56,29 +55,28 @@ func (p *Program) status(ctx context.Context, args []string) error {
 	interval := 2 * time.Second
 	f.DurationVar(&interval, "interval", interval, "")
 	f.describe("interval", "D", "With --watch: the time between updates. Default 2s.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) > 1:
-		return misuse("unexpected argument %q", operands[1])
-	case interval <= 0:
-		return misuse("--interval %v: must be positive", interval)
+	return func(ctx context.Context, operands []string) error {
+		switch {
+		case len(operands) > 1:
+			return misuse("unexpected argument %q", operands[1])
+		case interval <= 0:
+			return misuse("--interval %v: must be positive", interval)
+		}
+		jobs, err := p.jobs(ctx, where)
+		var found []jobStatus
+		if err == nil {
+			found, err = selectStatuses(ctx, jobs, where, operands)
+		}
+		switch {
+		case watch && ctx.Err() != nil:
+			return nil //nolint:nilerr // An interrupt is the normal end of a watch.
+		case err != nil:
+			return err
+		case watch:
+			return p.newWatcher(where, f.output, parts, jobs, found).run(ctx, found, interval)
+		}
+		return p.writeStatuses(found, f.output, parts)
 	}
-	jobs, err := p.jobs(ctx, where)
-	var found []jobStatus
-	if err == nil {
-		found, err = selectStatuses(ctx, jobs, where, operands)
-	}
-	switch {
-	case watch && ctx.Err() != nil:
-		return nil //nolint:nilerr // An interrupt is the normal end of a watch.
-	case err != nil:
-		return err
-	case watch:
-		return p.newWatcher(where, f.output, parts, jobs, found).run(ctx, found, interval)
-	}
-	return p.writeStatuses(found, f.output, parts)
 }
 
 // selectStatuses returns the statuses of all jobs if there is no operand, and otherwise that of the

@@ -45,11 +45,7 @@ type transactionFlags struct {
 	output           string
 }
 
-func (p *Program) transactions(ctx context.Context, args []string) error {
-	if len(args) == 0 {
-		return misuse("kafka-transactions needs a command: list, commit or abort")
-	}
-	f := newFlags(transactionsUsage)
+func (p *Program) transactions(f *flags) action {
 	t := transactionFlags{timeout: 30 * time.Second}
 	var connection kafkaFlags
 	connection.declare(f)
@@ -60,40 +56,40 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	f.text(&t.id, "id", "ID", "Select the transaction with this transactional id.")
 	f.DurationVar(&t.timeout, "timeout", t.timeout, "")
 	f.describe("timeout", "D", "How long to wait for all brokers to respond. Default 30s.")
-	command, help := args[0], slices.Contains([]string{"-h", "-help", "--help"}, args[0])
-	if help {
-		args = []string{"", "--help"}
-	} else if !slices.Contains([]string{"list", "commit", "abort"}, command) {
-		return misuse("unknown command kafka-transactions %s; commands are %s", command, listSubcommands("kafka-transactions"))
-	}
-	if help || command == "list" {
+	// The help of kafka-transactions itself lists the flags of all its commands.
+	command := f.command.Name()
+	isParent := command == "kafka-transactions"
+	if isParent || command == "list" {
 		f.boolean(&t.all, "all", "For list: include ended transactions that the brokers still remember.")
 	}
-	if help || command != "list" {
+	if isParent || command != "list" {
 		f.boolean(&t.yes, "yes", "For commit and abort: do not ask for confirmation.")
 		f.boolean(&t.acceptLoss, "accept-loss", "For abort: also abort transactions that a snapshot lists or may list, and that are not known to have a copy. For commit: also commit transactions that follow an uncommitted one. Output is permanently lost.")
 		f.boolean(&t.acceptDuplicates, "accept-duplicates", "For commit: also commit transactions that no snapshot is known to list. If the job is restarted, their output is published twice.")
 	}
-	operands, proceed, err := f.parse(p.Stdout, args[1:])
-	t.output, t.commit = f.output, command == "commit"
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) > 0:
-		return misuse("unexpected argument %q", operands[0])
-	case t.job != "" && t.dir == "":
-		return misuse("--job needs --checkpoint-dir")
+	return func(ctx context.Context, operands []string) error {
+		t.output, t.commit = f.output, command == "commit"
+		switch {
+		case isParent && len(operands) == 0:
+			return misuse("kafka-transactions needs a command: list, commit or abort")
+		case isParent:
+			return misuse("unknown command kafka-transactions %s; commands are %s", operands[0], p.listSubcommands(command))
+		case len(operands) > 0:
+			return misuse("unexpected argument %q", operands[0])
+		case t.job != "" && t.dir == "":
+			return misuse("--job needs --checkpoint-dir")
+		}
+		settings, err := connection.settings(p.Environ)
+		if err != nil {
+			return usageError{err}
+		}
+		ctx, t.servers = jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka = settings }), strings.Join(settings.Brokers, ",")
+		p = p.redacting()
+		if command == "list" {
+			return p.listTransactions(ctx, t)
+		}
+		return p.endTransactions(ctx, t)
 	}
-	settings, err := connection.settings(p.Environ)
-	if err != nil {
-		return usageError{err}
-	}
-	ctx, t.servers = jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka = settings }), strings.Join(settings.Brokers, ",")
-	p = p.redacting()
-	if command == "list" {
-		return p.listTransactions(ctx, t)
-	}
-	return p.endTransactions(ctx, t)
 }
 
 // txnScan is the result of querying the brokers and reading the checkpoint directory.

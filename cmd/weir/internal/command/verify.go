@@ -25,46 +25,43 @@ be a URL. The exit code is 1 if a snapshot is corrupt or a PATH cannot be read;
 the remaining snapshots are still verified.
 `
 
-func (p *Program) verify(ctx context.Context, args []string) error {
-	f := newFlags(verifyUsage)
-	operands, proceed, err := f.parse(p.Stdout, args)
-	if err != nil || !proceed {
-		return err
-	}
-	if len(operands) == 0 {
-		return misuse("verify needs a snapshot: weir verify PATH")
-	}
-	reports := []*savepoint.Report{}
-	var bad []string
-	var unread []error
-	for _, path := range operands {
-		r, err := p.verifyOne(ctx, path)
-		if err := ctx.Err(); err != nil {
-			return err
+func (p *Program) verify(f *flags) action {
+	return func(ctx context.Context, operands []string) error {
+		if len(operands) == 0 {
+			return misuse("verify needs a snapshot: weir verify PATH")
 		}
-		if err != nil {
-			unread = append(unread, err) // continue, because the other snapshots may be corrupt too
-			continue
+		reports := []*savepoint.Report{}
+		var bad []string
+		var unread []error
+		for _, path := range operands {
+			r, err := p.verifyOne(ctx, path)
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err != nil {
+				unread = append(unread, err) // continue, because the other snapshots may be corrupt too
+				continue
+			}
+			reports = append(reports, r)
+			if len(r.Damage) > 0 {
+				bad = append(bad, r.Path)
+			}
+			if f.output == "text" {
+				p.writeReport(r)
+			}
 		}
-		reports = append(reports, r)
-		if len(r.Damage) > 0 {
-			bad = append(bad, r.Path)
+		if f.output == "json" {
+			if err := p.writeJSON(struct {
+				Snapshots []*savepoint.Report `json:"snapshots"`
+			}{reports}); err != nil {
+				return err
+			}
 		}
-		if f.output == "text" {
-			p.writeReport(r)
+		if len(bad) > 0 {
+			unread = append(unread, fmt.Errorf("corrupt: %s", strings.Join(bad, ", ")))
 		}
+		return errors.Join(unread...)
 	}
-	if f.output == "json" {
-		if err := p.writeJSON(struct {
-			Snapshots []*savepoint.Report `json:"snapshots"`
-		}{reports}); err != nil {
-			return err
-		}
-	}
-	if len(bad) > 0 {
-		unread = append(unread, fmt.Errorf("corrupt: %s", strings.Join(bad, ", ")))
-	}
-	return errors.Join(unread...)
 }
 
 func (p *Program) verifyOne(ctx context.Context, path string) (*savepoint.Report, error) {
@@ -125,31 +122,29 @@ by side. Each PATH may be a URL.
 Exit codes: 0 equal, 1 different, 2 cannot be compared or usage error.
 `
 
-func (p *Program) diff(ctx context.Context, args []string) error {
-	f := newFlags(diffUsage)
+func (p *Program) diff(f *flags) action {
 	limit := 10
 	f.IntVar(&limit, "limit", limit, "")
 	f.describe("limit", "N", "Show at most N differing entries per state; 0 shows all. Default 10.")
 	var o savepoint.DiffOptions
 	f.boolean(&o.IgnoreAccess, "ignore-access", "Ignore the last-access times of states with a TTL.")
-	operands, proceed, err := f.parse(p.Stdout, args)
-	switch {
-	case err != nil || !proceed:
-		return err
-	case len(operands) != 2:
-		return misuse("diff needs two snapshots: weir diff PATH PATH")
-	case limit < 0:
-		return misuse("--limit %d: must not be negative", limit)
+	return func(ctx context.Context, operands []string) error {
+		switch {
+		case len(operands) != 2:
+			return misuse("diff needs two snapshots: weir diff PATH PATH")
+		case limit < 0:
+			return misuse("--limit %d: must not be negative", limit)
+		}
+		c := comparison{limit: limit, show: p.showDifference}
+		if f.output == "json" {
+			out := newJSONLines(p.Stdout)
+			c.show = func(d savepoint.Difference) error { return out(d) }
+		}
+		if err := c.run(ctx, p, operands, o); err != nil {
+			return exitError{exitUsage, err}
+		}
+		return c.report(p, f.output)
 	}
-	c := comparison{limit: limit, show: p.showDifference}
-	if f.output == "json" {
-		out := newJSONLines(p.Stdout)
-		c.show = func(d savepoint.Difference) error { return out(d) }
-	}
-	if err := c.run(ctx, p, operands, o); err != nil {
-		return exitError{exitUsage, err}
-	}
-	return c.report(p, f.output)
 }
 
 // comparison counts differences and prints up to limit of them per state.
