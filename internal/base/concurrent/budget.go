@@ -1,42 +1,27 @@
 package concurrent
 
-import "context"
+import (
+	"context"
 
-// Budget is a semaphore whose callers take several units at once, in the order of their arrival.
+	"golang.org/x/sync/semaphore"
+)
+
+// Budget is a weighted semaphore that also admits a request for more than all its units.
 type Budget struct {
-	// turn admits one caller at a time, because callers that each hold a part could block each other.
-	turn, taken chan struct{}
+	units int
+	free  *semaphore.Weighted
 }
 
-// NewBudget returns a budget of a few units. A call takes time in proportion to its units.
-func NewBudget(units int) *Budget {
-	return &Budget{make(chan struct{}, 1), make(chan struct{}, units)}
-}
+// NewBudget returns a budget of the given number of units.
+func NewBudget(units int) *Budget { return &Budget{units, semaphore.NewWeighted(int64(units))} }
 
 // Do waits until the units are free, or the whole budget if that is less, and holds them while fn runs.
 // It returns the error of fn, or of ctx if ctx ends first.
 func (b *Budget) Do(ctx context.Context, units int, fn func() error) error {
-	select {
-	case b.turn <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	held := 0
-	defer func() {
-		for range held {
-			<-b.taken
-		}
-	}()
-	for held < min(units, cap(b.taken)) && ctx.Err() == nil {
-		select {
-		case b.taken <- struct{}{}:
-			held++
-		case <-ctx.Done():
-		}
-	}
-	<-b.turn
-	if err := ctx.Err(); err != nil {
+	held := int64(min(units, b.units))
+	if err := b.free.Acquire(ctx, held); err != nil {
 		return err
 	}
+	defer b.free.Release(held)
 	return fn()
 }

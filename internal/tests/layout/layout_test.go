@@ -127,6 +127,7 @@ var streamModules = []string{
 	"github.com/klauspost/cpuid/v2",
 	"github.com/twmb/avro",
 	"github.com/zeebo/xxh3",
+	"golang.org/x/sync",
 	"golang.org/x/sys",
 	"google.golang.org/protobuf",
 }
