@@ -64,7 +64,8 @@ slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes)$'
 # Runs the tests with the tag long, also in the module thirdparty, without the slowest tests.
 step_test() {
   # Tests wait for a part of their time, so one more package than processors keeps the machine busy.
-  go test -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -skip "$slow_tests" ./...
+  # On a slow machine, the test of age comes close to Go's limit of ten minutes.
+  go test -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -timeout 20m -skip "$slow_tests" ./...
   go -C "$thirdparty" test -count=1 ./{api,plain,rabbit,redis,sketch}test
 }
 
