@@ -75,7 +75,7 @@ func TestRowsOfKafkaConnect(t *testing.T) {
 		{describeRow(events(), key, enveloped(`{"total":"B88=","days":[19783],"doc":"{\"a\":1}"}`)), "set 1 {19.99  [2024-03-01 00:00:00 +0000 UTC] map[a:1]}"},
 		{describeRow(events(), key, enveloped(`{"doc":"`+defaultPlaceholder+`"}`)), "REPLICA IDENTITY FULL"},
 		{describeRow(events(), key, enveloped(`{"days":`+numbers+`}`)), "REPLICA IDENTITY FULL"},
-		{describeRow(events(UnavailableValue("<gone>")), key, enveloped(`{"note":"<gone>"}`)), `the placeholder "<gone>"`},
+		{describeRow(events(UnavailableValue("<gone>")), key, enveloped(`{"note":"<gone>"}`)), `the placeholder <gone>`},
 		{describeRow(events(UnavailableValue("<gone>")), key, enveloped(`{"note":"is <gone>"}`)), "set 1"},
 		{describeRow(events(UnavailableValue("hex:fffe")), key, enveloped(`{"note":"`+base64.StdEncoding.EncodeToString([]byte{255, 254})+`"}`)), "the placeholder"},
 		{describeRow(rowsOf(codec.JSON[orderRow](), UnavailableValue(`"`)), key, `{"note":"\""}`), "the placeholder"},
