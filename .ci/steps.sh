@@ -705,7 +705,7 @@ kill_with_state_in_memory() {
 }
 
 kill_with_state_on_disk() {
-  WEIR_TEST_STATE_BACKEND=lsm go test -count=1 ./runner/embedded
+  WEIR_TEST_STATE_BACKEND=lsm go test -count=1 ./internal/host/local
   kill_matrix 'RandomMoments|EveryPoint|ConfirmedSend|LocalFiles|LocalCopy' -lsm
 }
 

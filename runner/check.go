@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/config"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 // checkRestore runs the check command: it prints whether the job can restore the snapshot given by
@@ -27,7 +27,7 @@ func (p *program) checkRestore(inv *invocation) int {
 	}
 	o := j.engineOptions()
 	o.Schemes = p.opts.schemes
-	c, err := embedded.CheckRestore(context.Background(), j.graph, o)
+	c, err := local.CheckRestore(context.Background(), j.graph, o)
 	if err != nil {
 		p.report("cannot check the snapshot", err)
 		return exitFailed
@@ -52,7 +52,7 @@ func (p *program) checkRestore(inv *invocation) int {
 
 func isWarning(note string) bool { return strings.HasPrefix(note, change.WarningLabel) }
 
-func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
+func writeCheck(w io.Writer, name string, c *local.RestoreCheck) {
 	does := "can restore"
 	if len(c.Refusals) > 0 {
 		does = "cannot restore"
@@ -69,7 +69,7 @@ func writeCheck(w io.Writer, name string, c *embedded.RestoreCheck) {
 	}
 }
 
-func writeCheckJSON(w io.Writer, name string, c *embedded.RestoreCheck) error {
+func writeCheckJSON(w io.Writer, name string, c *local.RestoreCheck) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -28,15 +29,15 @@ type reachable struct {
 func (e *reachable) Status() embedded.Status {
 	return embedded.Status{State: "running", Job: e.graph.Job}
 }
-func (e *reachable) Plan() *graph.Plan         { return e.plan }
-func (e *reachable) History() embedded.History { return embedded.History{} }
+func (e *reachable) Plan() *graph.Plan      { return e.plan }
+func (e *reachable) History() local.History { return local.History{} }
 func (e *reachable) Savepoint(context.Context, string) (string, error) {
 	return "/sp/savepoint-1", nil
 }
 
 // reach creates engines that run the given function.
 func reach(body func(context.Context, *fakeEngine) error) engineMaker {
-	return func(g *graph.Graph, o embedded.Options) (engine, error) {
+	return func(g *graph.Graph, o local.Options) (engine, error) {
 		plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
 		return &reachable{&fakeEngine{graph: g, opts: o, body: body, suspended: make(chan struct{})}, plan}, err
 	}
@@ -61,7 +62,7 @@ func found(t *testing.T, dirs []string) (discovery.Entry, *rest.Client) {
 func TestJobIsFoundAndCancelled(t *testing.T) {
 	dirs := []string{filepath.Join(t.TempDir(), "run")}
 	h := newHarness(buildEndless, reach(func(ctx context.Context, e *fakeEngine) error {
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Started, Attempt: 1})
+		e.opts.OnEvent(local.Event{Kind: local.Started, Attempt: 1})
 		entry, c := found(t, dirs)
 		doc, err := c.Jobs(ctx)
 		if err != nil || entry.Job != "test-job" || len(doc.Jobs) != 1 || doc.Jobs[0].ID != entry.ID || doc.Jobs[0].Name != "test-job" {

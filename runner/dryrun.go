@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/dryrun"
 	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -66,7 +67,7 @@ type dryRunEngine struct {
 }
 
 // newDryRun creates the engine of a dry run from the options of the production job.
-func (j *job) newDryRun(o embedded.Options, newEngine engineMaker) (_ engine, err error) {
+func (j *job) newDryRun(o local.Options, newEngine engineMaker) (_ engine, err error) {
 	e := &dryRunEngine{dir: j.dryRunDir, log: o.Logger}
 	e.suspended, e.suspend = context.WithCancel(context.Background())
 	if dir := j.text(config.CheckpointDir); o.RestorePath != "" || !o.Fresh && dir != "" && dir != config.MemoryDir {
@@ -132,7 +133,7 @@ func (*dryRunEngine) DrainWithSavepoint(context.Context, string) (string, error)
 	return "", errDryRunSavepoint
 }
 
-func (*dryRunEngine) SavepointWith(context.Context, embedded.SavepointOptions) (string, error) {
+func (*dryRunEngine) SavepointWith(context.Context, local.SavepointOptions) (string, error) {
 	return "", errDryRunSavepoint
 }
 

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/server"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 // engine is a job that can be run once.
@@ -21,10 +21,10 @@ type engine interface {
 	server.Job
 }
 
-type engineMaker func(*graph.Graph, embedded.Options) (engine, error)
+type engineMaker func(*graph.Graph, local.Options) (engine, error)
 
-func newEmbedded(g *graph.Graph, o embedded.Options) (engine, error) {
-	j, err := embedded.New(g, o)
+func newEmbedded(g *graph.Graph, o local.Options) (engine, error) {
+	j, err := local.New(g, o)
 	if err != nil {
 		return nil, err
 	}

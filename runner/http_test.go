@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 func get(t *testing.T, url string) (int, string) {
@@ -44,19 +44,19 @@ func TestProbesFollowTheJob(t *testing.T) {
 	maker, made := fake(func(ctx context.Context, e *fakeEngine) error {
 		expect("/healthz", 200, "ok")
 		expect("/readyz", 503, "starting")
-		e.opts.OnEvent(embedded.Event{Kind: embedded.StandingBy})
+		e.opts.OnEvent(local.Event{Kind: local.StandingBy})
 		expect("/readyz", 503, "standing by")
 		expect("/readyz?standby=true", 200, "standing by")
 		expect("/readyz?standby=false", 503, "standing by")
 		expect("/readyz?warm=true", 200, "standing by") // It has no local copy.
-		e.opts.OnEvent(embedded.Event{Kind: embedded.TakingOver})
+		e.opts.OnEvent(local.Event{Kind: local.TakingOver})
 		expect("/readyz?standby=true", 503, "starting")
 		expect("/readyz?compatible=true", 503, "starting")
 		expect("/readyz", 503, "starting")
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Started})
+		e.opts.OnEvent(local.Event{Kind: local.Started})
 		expect("/readyz", 200, "running")
 		expect("/readyz?standby=true", 200, "running")
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Failed})
+		e.opts.OnEvent(local.Event{Kind: local.Failed})
 		expect("/readyz", 503, "restarting")
 		expect("/metrics", 200, "answer 42")
 		expect("/other", 401, "requires a token")

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -41,7 +41,7 @@ func TestJSONLogHasOnlyJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	fails := func(_ context.Context, e *fakeEngine) error {
-		e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 3})
+		e.opts.OnEvent(local.Event{Kind: local.CheckpointCompleted, Checkpoint: 3})
 		return errors.New("two\nlines \x1b\x7f\u0085\xff")
 	}
 	unbuildable := func(*stream.Job) { panic("no job") }
@@ -76,7 +76,7 @@ func TestJSONLogOfProgressAndSignals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h *harness
 		maker, _ := fake(func(ctx context.Context, e *fakeEngine) error {
-			e.opts.OnEvent(embedded.Event{Kind: embedded.Started})
+			e.opts.OnEvent(local.Event{Kind: local.Started})
 			for range 2 {
 				<-time.After(plainEvery + time.Second)
 				h.signal <- syscall.SIGTERM

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -54,7 +55,7 @@ func golden(t *testing.T, name, got string) {
 type fakeEngine struct {
 	server.Job
 	graph     *graph.Graph
-	opts      embedded.Options
+	opts      local.Options
 	body      func(ctx context.Context, e *fakeEngine) error
 	suspended chan struct{}
 	once      sync.Once
@@ -72,7 +73,7 @@ func (e *fakeEngine) Status() embedded.Status {
 // fake creates engines that run the given function, and stores the last engine in made.
 func fake(body func(context.Context, *fakeEngine) error) (maker engineMaker, made func() *fakeEngine) {
 	var last *fakeEngine
-	return func(g *graph.Graph, o embedded.Options) (engine, error) {
+	return func(g *graph.Graph, o local.Options) (engine, error) {
 		last = &fakeEngine{graph: g, opts: o, body: body, suspended: make(chan struct{})}
 		return last, nil
 	}, func() *fakeEngine { return last }
@@ -209,22 +210,22 @@ func TestExitCodes(t *testing.T) {
 			body: func(context.Context, *fakeEngine) error { return fmt.Errorf("start: %w", recovery.ErrFinished) }},
 		{name: "failed", code: exitFailed, want: "test-job: the job failed: operator \"x\": boom\nA restart resumes from checkpoint 7.\n",
 			body: func(_ context.Context, e *fakeEngine) error {
-				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
+				e.opts.OnEvent(local.Event{Kind: local.CheckpointCompleted, Checkpoint: 7})
 				return errors.New(`operator "x": boom`)
 			}},
 		{name: "lost", code: exitFailed, want: "A restart retries the commits of checkpoint 7. If a transaction is lost, the restart is refused and lists your options.\n", not: "goes on",
 			body: func(_ context.Context, e *fakeEngine) error {
-				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
+				e.opts.OnEvent(local.Event{Kind: local.CheckpointCompleted, Checkpoint: 7})
 				return fmt.Errorf("commit sink rows up to checkpoint 7: %w", connector.ErrTransactionLost)
 			}},
 		{name: "refused", code: exitFailed, want: "test-job: the job failed: start refused: choose\n", not: "A restart",
 			body: func(_ context.Context, e *fakeEngine) error {
-				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
+				e.opts.OnEvent(local.Event{Kind: local.CheckpointCompleted, Checkpoint: 7})
 				return fmt.Errorf("%w: choose", recovery.ErrRefused)
 			}},
 		{name: "fenced", code: exitFailed, want: "the job was started again elsewhere", not: "A restart",
 			body: func(_ context.Context, e *fakeEngine) error {
-				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
+				e.opts.OnEvent(local.Event{Kind: local.CheckpointCompleted, Checkpoint: 7})
 				return recovery.ErrFenced
 			}},
 		{name: "several errors", code: exitFailed, want: "test-job: the job failed:\n  one\n  two\n",
@@ -250,7 +251,7 @@ func TestBuildErrors(t *testing.T) {
 	if code := h.run([]string{"run"}); code != exitFailed || !strings.Contains(h.err.String(), "the job cannot be built:\n  the job has no source") {
 		t.Errorf("exit code %d: %s", code, h.err.String())
 	}
-	maker := func(*graph.Graph, embedded.Options) (engine, error) { return nil, errors.New("no room") }
+	maker := func(*graph.Graph, local.Options) (engine, error) { return nil, errors.New("no room") }
 	h = newHarness(buildPipe, maker)
 	if code := h.run([]string{"run"}); code != exitFailed || !strings.Contains(h.err.String(), "the job cannot start: no room") {
 		t.Errorf("exit code %d: %s", code, h.err.String())
@@ -276,7 +277,7 @@ func TestExactlyOnceSinkNeedsCheckpoints(t *testing.T) {
 
 func TestFirstSignalSuspends(t *testing.T) {
 	maker, _ := fake(func(_ context.Context, e *fakeEngine) error {
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Started, Attempt: 1})
+		e.opts.OnEvent(local.Event{Kind: local.Started, Attempt: 1})
 		<-e.suspended
 		return nil
 	})
@@ -294,8 +295,8 @@ func TestFirstSignalSuspends(t *testing.T) {
 
 func TestSummaryOfAStopWithoutItsSnapshot(t *testing.T) {
 	maker, _ := fake(func(_ context.Context, e *fakeEngine) error {
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Started, Attempt: 1})
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Suspended, Attempt: 1, Err: errBoom})
+		e.opts.OnEvent(local.Event{Kind: local.Started, Attempt: 1})
+		e.opts.OnEvent(local.Event{Kind: local.Suspended, Attempt: 1, Err: errBoom})
 		return nil
 	})
 	h := newHarness(buildPipe, maker)
@@ -312,10 +313,10 @@ func TestStandbyEndsAtASignal(t *testing.T) {
 	}{{"run --standby", nil}, {"run", []Option{WithStandby()}}} {
 		waiting := make(chan struct{})
 		maker, made := fake(func(_ context.Context, e *fakeEngine) error {
-			e.opts.OnEvent(embedded.Event{Kind: embedded.StandingBy, Err: errors.New("held")})
+			e.opts.OnEvent(local.Event{Kind: local.StandingBy, Err: errors.New("held")})
 			close(waiting)
 			<-e.suspended
-			e.opts.OnEvent(embedded.Event{Kind: embedded.Suspended})
+			e.opts.OnEvent(local.Event{Kind: local.Suspended})
 			return nil
 		})
 		h := newHarness(buildPipe, maker, standby.opts...)
@@ -417,19 +418,19 @@ func TestGraphCommand(t *testing.T) {
 
 func TestJSONProgress(t *testing.T) {
 	maker, _ := fake(func(_ context.Context, e *fakeEngine) error {
-		for _, ev := range []embedded.Event{
-			{Kind: embedded.Started, Attempt: 1},
-			{Kind: embedded.CheckpointCompleted, Checkpoint: 4, Duration: 12 * time.Millisecond, Bytes: 99},
-			{Kind: embedded.CheckpointFailed, Checkpoint: 5, Err: errors.New("disk full")},
-			{Kind: embedded.Failed, Err: errors.New("boom")},
-			{Kind: embedded.Restarting},
-			{Kind: embedded.Started, Attempt: 2},
+		for _, ev := range []local.Event{
+			{Kind: local.Started, Attempt: 1},
+			{Kind: local.CheckpointCompleted, Checkpoint: 4, Duration: 12 * time.Millisecond, Bytes: 99},
+			{Kind: local.CheckpointFailed, Checkpoint: 5, Err: errors.New("disk full")},
+			{Kind: local.Failed, Err: errors.New("boom")},
+			{Kind: local.Restarting},
+			{Kind: local.Started, Attempt: 2},
 		} {
 			e.opts.OnEvent(ev)
 		}
 		e.in.Store(10)
 		e.out.Store(5)
-		e.opts.OnEvent(embedded.Event{Kind: embedded.Finished})
+		e.opts.OnEvent(local.Event{Kind: local.Finished})
 		return nil
 	})
 	h := newHarness(buildPipe, maker)

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -373,7 +374,7 @@ func newProgressLine(job, event string, c counts, s sample, in, out float64) pro
 // writeEvents writes the events since the last call. It skips the final event, which end reports.
 func (r *reporter) writeEvents() {
 	for _, e := range r.x.tracker.take() {
-		if e.Kind == embedded.Finished || e.Kind == embedded.Suspended || r.json == nil {
+		if e.Kind == local.Finished || e.Kind == local.Suspended || r.json == nil {
 			continue
 		}
 		now := r.sample()
@@ -390,8 +391,8 @@ func (r *reporter) writeEvents() {
 	}
 }
 
-func eventName(k embedded.EventKind) string {
-	if k == embedded.CheckpointCompleted {
+func eventName(k local.EventKind) string {
+	if k == local.CheckpointCompleted {
 		return "checkpoint"
 	}
 	return string(k)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 func TestProgressShowsLagAndHealth(t *testing.T) {
@@ -29,7 +29,7 @@ func TestProgressShowsLagAndHealth(t *testing.T) {
 	r, _, text := reporterOn(nil)
 	r.x.recorder = observe.NewRecorder(func() time.Time { return clock })
 	r.x.recorder.Attach(func() observe.State { return state })
-	r.x.tracker.event(embedded.Event{Kind: embedded.Started})
+	r.x.tracker.event(local.Event{Kind: local.Started})
 	report := func(pending int64) {
 		clock = clock.Add(plainEvery)
 		source.SetGauge(stage.GaugeID{Name: "pendingRecords"}, pending)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/control/observe"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 func reporterOn(width func() int) (*reporter, *fakeEngine, *bytes.Buffer) {
@@ -23,18 +23,18 @@ func TestPlainProgress(t *testing.T) {
 		r, e, b := reporterOn(nil)
 		stop, done := make(chan struct{}), make(chan struct{})
 		go func() { r.run(stop); close(done) }()
-		r.x.tracker.event(embedded.Event{Kind: embedded.Started})
+		r.x.tracker.event(local.Event{Kind: local.Started})
 		e.in.Store(50_000)
 		e.out.Store(10)
 		<-time.After(plainEvery)
 		synctest.Wait()
-		r.x.tracker.event(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 3, Duration: 12345 * time.Microsecond, Bytes: 2_500_000})
-		r.x.tracker.event(embedded.Event{Kind: embedded.Failed})
-		r.x.tracker.event(embedded.Event{Kind: embedded.Restarting})
+		r.x.tracker.event(local.Event{Kind: local.CheckpointCompleted, Checkpoint: 3, Duration: 12345 * time.Microsecond, Bytes: 2_500_000})
+		r.x.tracker.event(local.Event{Kind: local.Failed})
+		r.x.tracker.event(local.Event{Kind: local.Restarting})
 		e.in.Store(10_050_000)
 		<-time.After(plainEvery)
 		synctest.Wait()
-		r.x.tracker.event(embedded.Event{Kind: embedded.Started})
+		r.x.tracker.event(local.Event{Kind: local.Started})
 		<-time.After(plainEvery)
 		synctest.Wait()
 		<-time.After(plainEvery) // nothing new
@@ -110,14 +110,14 @@ func TestTrackerEnds(t *testing.T) {
 	}{
 		"finished":              {func(*tracker) {}, nil, false, "finished"},
 		"suspended":             {func(t *tracker) { t.suspend() }, nil, false, "suspended"},
-		"input ended meanwhile": {func(t *tracker) { t.suspend(); t.event(embedded.Event{Kind: embedded.Finished}) }, nil, false, "finished"},
+		"input ended meanwhile": {func(t *tracker) { t.suspend(); t.event(local.Event{Kind: local.Finished}) }, nil, false, "finished"},
 		"failed":                {func(*tracker) {}, errBoom, false, "failed"},
 		"failed suspending":     {func(t *tracker) { t.suspend() }, errBoom, false, "failed"},
 		"cancelled":             {func(*tracker) {}, errBoom, true, "cancelled"},
 		"restart while suspending": {func(t *tracker) {
 			t.suspend()
-			t.event(embedded.Event{Kind: embedded.Restarting})
-			t.event(embedded.Event{Kind: embedded.Started})
+			t.event(local.Event{Kind: local.Restarting})
+			t.event(local.Event{Kind: local.Started})
 		}, nil, false, "suspended"},
 	} {
 		tr := newTracker(false)

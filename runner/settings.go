@@ -14,12 +14,12 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/dryrun"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -125,7 +125,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	}
 	kafka.Fetches = jobcontext.NewFetchBudget(config.Get[int64](values, config.KafkaSourceMemory), memory.Limit())
 	j := &job{graph: g, values: values, kafka: kafka}
-	j.batch, err = embedded.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
+	j.batch, err = local.IsBatch(g, stream.RuntimeMode(j.text(config.RuntimeMode)))
 	if err := j.implyInterval(); err != nil {
 		return nil, usageError{err}
 	}
@@ -234,7 +234,7 @@ func (j *job) checkpoints() checkpoint.Options {
 		c.SavepointDir = ""
 	}
 	if j.batch {
-		embedded.Chunk(&c)
+		local.Chunk(&c)
 	}
 	c.EnsureDefaults()
 	return c
@@ -269,20 +269,20 @@ func (j *job) restarts() checkpoint.Restart {
 }
 
 // engineOptions converts the effective options for the engine.
-func (j *job) engineOptions() embedded.Options {
-	return embedded.Options{
+func (j *job) engineOptions() local.Options {
+	return local.Options{
 		Parallelism:           j.integer(config.Parallelism),
 		MaxParallelism:        j.integer(config.MaxParallelism),
 		Checkpoint:            j.checkpoints(),
 		Restart:               j.restarts(),
-		Failover:              embedded.Failover(j.text(config.Failover)),
+		Failover:              local.Failover(j.text(config.Failover)),
 		RestorePath:           j.text(config.RestorePath),
 		Claim:                 j.text(config.ClaimMode) == config.Claim,
 		AllowNonRestoredState: config.Get[bool](j.values, config.AllowNonRestored),
 		BufferTimeout:         j.duration(config.BufferTimeout),
 		WatermarkInterval:     j.duration(config.WatermarkInterval),
 		RuntimeMode:           stream.RuntimeMode(j.text(config.RuntimeMode)),
-		StateBackend:          embedded.Backend(j.text(config.StateBackend)),
+		StateBackend:          local.Backend(j.text(config.StateBackend)),
 		HeapMemory:            config.Get[int64](j.values, config.HeapMemory),
 		LSMMemory:             config.Get[int64](j.values, config.LSMMemory),
 		LSMDir:                j.text(config.LSMDir),

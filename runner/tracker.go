@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/localcopy"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -51,7 +52,7 @@ const unknownSize = -1
 type tracker struct {
 	mu     sync.Mutex
 	counts counts
-	events []embedded.Event
+	events []local.Event
 	// keep is true if events are queued for take.
 	keep bool
 	// more has capacity 1 and signals that events are queued.
@@ -68,7 +69,7 @@ func newTracker(keep bool) *tracker {
 	return &tracker{counts: counts{Phase: observe.Starting}, keep: keep, more: make(chan struct{}, 1), started: make(chan struct{})}
 }
 
-func (t *tracker) event(e embedded.Event) {
+func (t *tracker) event(e local.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count(e)
@@ -83,46 +84,46 @@ func (t *tracker) event(e embedded.Event) {
 	}
 }
 
-func (t *tracker) count(e embedded.Event) {
+func (t *tracker) count(e local.Event) {
 	c := &t.counts
 	switch e.Kind {
-	case embedded.StandingBy:
+	case local.StandingBy:
 		c.Phase = observe.StandingBy
-	case embedded.TakingOver:
+	case local.TakingOver:
 		c.Phase = observe.Starting
-	case embedded.Started:
+	case local.Started:
 		c.Attempt = e.Attempt
 		c.Phase = observe.Running
-	case embedded.CheckpointCompleted:
+	case local.CheckpointCompleted:
 		c.Checkpoints++
 		c.LastID = e.Checkpoint
 		c.LastDuration = e.Duration
 		c.LastBytes = e.Bytes
-	case embedded.CheckpointFailed:
+	case local.CheckpointFailed:
 		c.Failed++
-	case embedded.Failed:
+	case local.Failed:
 		// If the job does not restart, end sets the final state immediately afterwards.
 		c.Phase = observe.Restarting
-	case embedded.Restarting, embedded.RegionRestarted:
+	case local.Restarting, local.RegionRestarted:
 		c.Restarts++
-	case embedded.Finished:
+	case local.Finished:
 		c.Phase, c.Suspending = observe.Finished, false
-	case embedded.Suspended:
+	case local.Suspended:
 		c.Phase, c.Suspending = observe.Suspended, false
 	}
 }
 
-func (t *tracker) trackRecovery(e embedded.Event) {
+func (t *tracker) trackRecovery(e local.Event) {
 	switch e.Kind {
-	case embedded.Started:
+	case local.Started:
 		close(t.started)
 		t.started, t.down = make(chan struct{}), 0
-	case embedded.Failed, embedded.RegionFailed:
+	case local.Failed, local.RegionFailed:
 		t.failure = e.Err
 		t.down++
-	case embedded.RegionRestarted:
+	case local.RegionRestarted:
 		t.down--
-	case embedded.Suspended:
+	case local.Suspended:
 		// The events of a region can lag behind or run ahead of the coordinator, which decides about the final snapshot.
 		if e.Err != nil {
 			t.failure = e.Err
@@ -179,7 +180,7 @@ func (t *tracker) snapshot() counts {
 }
 
 // take returns the events since the last call.
-func (t *tracker) take() []embedded.Event {
+func (t *tracker) take() []local.Event {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	es := t.events

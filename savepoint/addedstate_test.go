@@ -13,9 +13,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -61,7 +61,7 @@ func copyOfGolden(t *testing.T, name string) string {
 
 // addJournal restores a catalog as a journal, and returns the path of a native savepoint after idle checkpoints.
 func addJournal(t *testing.T, from string, idle int) string {
-	o, noted, again := catalogOptions(t, embedded.LSM), jobtest.NewGate(), jobtest.NewGate()
+	o, noted, again := catalogOptions(t, local.LSM), jobtest.NewGate(), jobtest.NewGate()
 	o.RestorePath, o.Checkpoint.Dir = from, checkpoint.Memory
 	j := jobtest.Job(t, o, journalJob(collect.New[string](), noted, again))
 	done := make(chan error, 1)
@@ -79,7 +79,7 @@ func addJournal(t *testing.T, from string, idle int) string {
 		_, err := j.Checkpoint(t.Context())
 		check(t, err)
 	}
-	path, err := j.SavepointWith(t.Context(), embedded.SavepointOptions{Dir: t.TempDir(), Stop: true, Native: true})
+	path, err := j.SavepointWith(t.Context(), local.SavepointOptions{Dir: t.TempDir(), Stop: true, Native: true})
 	check(t, err)
 	check(t, <-done)
 	return path
@@ -133,7 +133,7 @@ func wantJournal(t *testing.T, path, format string) {
 			t.Errorf("the state %s has %d entries, want %d", name, got, want)
 		}
 	}
-	for _, backend := range []embedded.Backend{embedded.Heap, embedded.LSM} {
+	for _, backend := range []local.Backend{local.Heap, local.LSM} {
 		o, out, open := catalogOptions(t, backend), collect.New[string](), jobtest.NewGate()
 		o.RestorePath = path
 		open.Open()

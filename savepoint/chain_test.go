@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
@@ -34,7 +34,7 @@ func TestIncrementalCheckpoint(t *testing.T) {
 		}
 		items = append(items, jobtest.Hold[string](last))
 		dir := t.TempDir()
-		o := embedded.Options{MaxParallelism: 16, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour, Incremental: incremental, Retained: 1}}
+		o := local.Options{MaxParallelism: 16, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour, Incremental: incremental, Retained: 1}}
 		j := jobtest.Job(t, o, func(j *stream.Job) {
 			keyed := stream.KeyBy(jobtest.Script(j, "in", items...), func(s string) string { return s })
 			stream.To(stream.Process(keyed, "tally", newTally), "out", connector.Discard[string]())

@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -40,7 +40,7 @@ func (c *tally) Process(_ *stream.Ctx[string, string], v string) error {
 }
 
 // tallied runs a job until it waits, suspends it and opens its final snapshot.
-func tallied(t *testing.T, backend embedded.Backend, parallelism int) *savepoint.Snapshot {
+func tallied(t *testing.T, backend local.Backend, parallelism int) *savepoint.Snapshot {
 	t.Helper()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	var items []jobtest.Item[string]
@@ -48,8 +48,8 @@ func tallied(t *testing.T, backend embedded.Backend, parallelism int) *savepoint
 		items = append(items, jobtest.R(fmt.Sprint("k", i%100), int64(i)))
 	}
 	items = append(items, jobtest.Hold[string](gate))
-	o := embedded.Options{Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}, Parallelism: parallelism, StateBackend: backend, MaxParallelism: 16}
-	if backend == embedded.LSM {
+	o := local.Options{Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}, Parallelism: parallelism, StateBackend: backend, MaxParallelism: 16}
+	if backend == local.LSM {
 		o.LSMMemory, o.LSMDir = 1000, t.TempDir()
 	}
 	j := jobtest.Job(t, o, func(j *stream.Job) {
@@ -74,7 +74,7 @@ func tallied(t *testing.T, backend embedded.Backend, parallelism int) *savepoint
 // State in the native files of the lsm backend is read, compared and rewritten like canonical
 // state.
 func TestStateInNativeFiles(t *testing.T) {
-	native, heap := tallied(t, embedded.LSM, 2), tallied(t, embedded.Heap, 3)
+	native, heap := tallied(t, local.LSM, 2), tallied(t, local.Heap, 3)
 	if meta, err := os.ReadFile(filepath.Join(native.Path(), "_metadata")); err != nil || !strings.Contains(string(meta), `"native"`) {
 		t.Fatalf("the lsm snapshot does not use native files: %v", err)
 	}
@@ -126,7 +126,7 @@ func TestStateInNativeFiles(t *testing.T) {
 }
 
 func TestCorruptionInNativeFiles(t *testing.T) {
-	s := tallied(t, embedded.LSM, 1)
+	s := tallied(t, local.LSM, 1)
 	info, err := s.Info(t.Context())
 	check(t, err)
 	for _, f := range info.Files {

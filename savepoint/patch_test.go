@@ -19,9 +19,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -59,10 +59,10 @@ func catalogJob(out *collect.Sink[string], filled, changed *jobtest.Gate) func(*
 	}
 }
 
-func catalogOptions(t *testing.T, backend embedded.Backend) embedded.Options {
-	o := embedded.Options{StateBackend: backend, Parallelism: 1, MaxParallelism: 4,
+func catalogOptions(t *testing.T, backend local.Backend) local.Options {
+	o := local.Options{StateBackend: backend, Parallelism: 1, MaxParallelism: 4,
 		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true, Retained: 1}}
-	if backend == embedded.LSM {
+	if backend == local.LSM {
 		o.LSMMemory, o.LSMDir = 1000, t.TempDir() // The map spills.
 	}
 	return o
@@ -70,7 +70,7 @@ func catalogOptions(t *testing.T, backend embedded.Backend) embedded.Options {
 
 // writeCatalog copies the job's final snapshot to the directory to. idle checkpoints follow the
 // change.
-func writeCatalog(t *testing.T, to string, backend embedded.Backend, idle int) {
+func writeCatalog(t *testing.T, to string, backend local.Backend, idle int) {
 	o := catalogOptions(t, backend)
 	filled := jobtest.NewGate()
 	changed := jobtest.NewGate()
@@ -122,14 +122,14 @@ func TestGoldenPatches(t *testing.T) {
 	want := changedPages()
 	for _, c := range []struct {
 		name, version string
-		backend       embedded.Backend
+		backend       local.Backend
 		idle          int
 	}{
-		{"data3", "WEIRDATA\x03", embedded.Heap, 0},
-		{"pebble3", `"pebble/3"`, embedded.LSM, 4},
-		{"pebble4", `"pebble/4"`, embedded.LSM, 0},
-		{"pebble5", `"pebble/5"`, embedded.LSM, 4},
-		{"pebble6", `"pebble/6"`, embedded.LSM, 0},
+		{"data3", "WEIRDATA\x03", local.Heap, 0},
+		{"pebble3", `"pebble/3"`, local.LSM, 4},
+		{"pebble4", `"pebble/4"`, local.LSM, 0},
+		{"pebble5", `"pebble/5"`, local.LSM, 4},
+		{"pebble6", `"pebble/6"`, local.LSM, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			golden := filepath.Join("testdata", "golden", c.name)
@@ -169,7 +169,7 @@ func wantCatalog(t *testing.T, path string, want map[string]int32) {
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("%s has %d entries, want %d, or they differ", path, len(got), len(want))
 	}
-	for _, backend := range []embedded.Backend{embedded.Heap, embedded.LSM} {
+	for _, backend := range []local.Backend{local.Heap, local.LSM} {
 		o := catalogOptions(t, backend)
 		out := collect.New[string]()
 		open := jobtest.NewGate()

@@ -93,7 +93,7 @@ func TestRegroupingSortsOnDisk(t *testing.T) {
 func TestRegroupingKeepsTheEntriesOfCheckedInSnapshots(t *testing.T) {
 	t.Parallel()
 	found := 0
-	for _, root := range []string{"testdata", "../runner/embedded/testdata", "../internal/operator", "../internal/tests"} {
+	for _, root := range []string{"testdata", "../internal/host/local/testdata", "../internal/operator", "../internal/tests"} {
 		check(t, filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
 			if err == nil && strings.Contains(name, "testdata") && filepath.Base(name) == "_metadata" {
 				found++
@@ -123,7 +123,7 @@ func TestRegroupingRefusals(t *testing.T) {
 	edited, added := savepoint.From(s), savepoint.New("test", 0)
 	check(t, savepoint.Edit(edited, "profiles", newProfile, func(string, *profile) error { return nil }))
 	check(t, savepoint.Bootstrap(added, "profiles", newProfile, fill(1)))
-	wide, err := savepoint.Open(t.Context(), "../runner/embedded/testdata/golden/data2-metadata4/heap/chk-1")
+	wide, err := savepoint.Open(t.Context(), "../internal/host/local/testdata/golden/data2-metadata4/heap/chk-1")
 	check(t, err)
 	for reason, w := range map[string]*savepoint.Writer{
 		`"sketch" is keyed raw state`: savepoint.From(s),

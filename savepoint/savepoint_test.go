@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -120,7 +120,7 @@ func TestEntriesOfOneKey(t *testing.T) {
 func restored(t *testing.T, path string, parallelism int, keys ...string) []string {
 	t.Helper()
 	out := collect.New[string]()
-	o := embedded.Options{
+	o := local.Options{
 		RestorePath: path, Parallelism: parallelism, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour},
 	}
 	items := make([]jobtest.Item[string], len(keys))

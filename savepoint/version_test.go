@@ -8,7 +8,7 @@ import (
 )
 
 func TestCopyRecordsTheVersionThatWroteIt(t *testing.T) {
-	old, err := savepoint.Open(t.Context(), "../runner/embedded/testdata/golden/data2-metadata3/heap/chk-1")
+	old, err := savepoint.Open(t.Context(), "../internal/host/local/testdata/golden/data2-metadata3/heap/chk-1")
 	check(t, err)
 	before, err := old.Info(t.Context())
 	check(t, err)

@@ -10,9 +10,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -46,12 +46,12 @@ func TestStateOutgrowsTheBudget(t *testing.T) {
 			items = append(items, jobtest.R(fmt.Sprintf("%06d", i), int64(i)))
 		}
 		failures := 0
-		job := jobtest.Job(t, embedded.Options{
+		job := jobtest.Job(t, local.Options{
 			HeapMemory: 4 << 20,
 			Restart:    checkpoint.FixedDelay{Attempts: 2, Delay: time.Millisecond},
 			Checkpoint: checkpoint.Options{Dir: "memory:", Interval: 5 * time.Millisecond},
-			OnEvent: func(e embedded.Event) {
-				if e.Kind == embedded.Failed {
+			OnEvent: func(e local.Event) {
+				if e.Kind == local.Failed {
 					failures++
 				}
 			},

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -62,7 +62,7 @@ func TestS10NilKey(t *testing.T) {
 	expect.Error(t, err, "interface {}", "cannot be a key", "build_cases_test.go")
 
 	out := collect.New[string]()
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []string{"", "a", "", "a"})
 		k := stream.KeyBy(s, func(v string) string { return v })
 		stream.To(stream.Process(k, "by-string", newCounts[string]), "out", out)
@@ -79,7 +79,7 @@ func TestC12DuplicateOperatorIDs(t *testing.T) {
 	expect.Error(t, err, `"twice"`, "build_cases_test.go")
 
 	out := collect.New[string]()
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []string{"a"})
 		stream.To(s, "one", out, stream.Named("same name"))
 		stream.To(s, "two", out, stream.Named("same name"))

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -33,7 +33,7 @@ func records(times ...int64) []jobtest.Item[string] {
 // fails runs a job that must fail and returns its error.
 func fails(t *testing.T, build func(*stream.Job)) error {
 	t.Helper()
-	job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, build)
+	job := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, build)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	err := job.Run(ctx)
@@ -131,7 +131,7 @@ func TestW27NoTimestamp(t *testing.T) {
 func TestM01MonotonousWithDisorder(t *testing.T) {
 	out, late := collect.New[string](), collect.New[string]()
 	tag := stream.NewTag[string]("late")
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		// A watermark follows each record. The watermark after "b" and "c" does not advance.
 		items := []jobtest.Item[string]{jobtest.R("a", 5), jobtest.WM[string](4), jobtest.R("b", 5), jobtest.WM[string](4),
 			jobtest.R("c", 4), jobtest.WM[string](4), jobtest.R("d", 6), jobtest.WM[string](5)}
@@ -146,7 +146,7 @@ func TestM01MonotonousWithDisorder(t *testing.T) {
 // started is a running job.
 type started struct {
 	t    *testing.T
-	job  *embedded.Job
+	job  *local.Job
 	done chan error
 	stop context.CancelFunc
 }
@@ -154,7 +154,7 @@ type started struct {
 func start(t *testing.T, build func(*stream.Job)) *started {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	s := &started{t: t, job: jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, build), done: make(chan error, 1), stop: cancel}
+	s := &started{t: t, job: jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, build), done: make(chan error, 1), stop: cancel}
 	go func() { s.done <- s.job.Run(ctx) }()
 	return s
 }
@@ -341,7 +341,7 @@ func (watch) Process(c *stream.Ctx[stream.NoKey, string], v int) error {
 
 func TestM12GeneratorReturnsSmallerValue(t *testing.T) {
 	out := collect.New[string]()
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		wm := watermark.Custom(func() watermark.Generator[int] { return &regressing{last: math.MinInt64} }, func(v int) time.Time { return time.UnixMilli(int64(v)) })
 		s := stream.FromSlice(j, "in", []int{10, 8, 12, 11, 13, 14}, wm)
 		stream.To(stream.ProcessUnkeyed(s, "watch", newWatch), "out", out)
@@ -400,7 +400,7 @@ func TestJ09SumOverflow(t *testing.T) {
 	expect.Error(t, err, `"sum"`, "total", "9223372036854775807", "overflow")
 
 	out := collect.New[string]()
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []int32{math.MaxInt32, 1}, watermark.Monotonous(func(int32) time.Time { return time.UnixMilli(1) }))
 		k := stream.KeyBy(s, func(int32) string { return "k" })
 		r := stream.Aggregate(k, "sum", window.Tumbling(10*ms), agg.Sum(func(v int32) int32 { return v }), func(_ string, _ window.Span, n int64) string { return fmt.Sprint(n) })
@@ -416,7 +416,7 @@ func TestJ10NothingNaNAndOne(t *testing.T) {
 	}
 	run := func(vals ...reading) []agg.Both[float64, float64] {
 		out := collect.New[agg.Both[float64, float64]]()
-		jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 			s := stream.FromSlice(j, "in", vals, watermark.Monotonous(func(r reading) time.Time { return time.UnixMilli(r.at) }))
 			k := stream.KeyBy(s, func(reading) string { return "k" })
 			value := func(r reading) float64 { return r.v }

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -15,11 +16,11 @@ import (
 )
 
 func TestOperatorsCountTheirRecords(t *testing.T) {
-	var job *embedded.Job
+	var job *local.Job
 	var seen embedded.Status
-	o := embedded.Options{Checkpoint: checkpoint.Options{Interval: time.Hour, Dir: checkpoint.Memory}, Restart: checkpoint.None{}}
-	o.OnEvent = func(e embedded.Event) {
-		if e.Kind == embedded.CheckpointCompleted { // the final checkpoint: all records are counted
+	o := local.Options{Checkpoint: checkpoint.Options{Interval: time.Hour, Dir: checkpoint.Memory}, Restart: checkpoint.None{}}
+	o.OnEvent = func(e local.Event) {
+		if e.Kind == local.CheckpointCompleted { // the final checkpoint: all records are counted
 			seen = job.Status()
 		}
 	}

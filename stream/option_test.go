@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -33,7 +33,7 @@ func (mistagger) Process(ctx *stream.Ctx[stream.NoKey, int], v int) error {
 }
 
 func TestTagOfTwoTypes(t *testing.T) {
-	job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
 		s := stream.FromSlice(j, "in", []int{1})
 		p := stream.ProcessUnkeyed(s, "tagger", func(*state.Registry) mistagger { return mistagger{} })
 		stream.To(stream.SideOutput(p, stream.NewTag[int]("a")), "out", connector.Discard[int]())

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -82,7 +82,7 @@ func TestAPanicNamesItsOperator(t *testing.T) {
 				panic("at " + here)
 			}
 		}
-		job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
+		job := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
 			numbers := make([]int, 1000)
 			for i := range numbers {
 				numbers[i] = i

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -67,7 +67,7 @@ func (s *scripted) OnTimer(c *stream.Ctx[string, string], at time.Time) error {
 func timers(t *testing.T, chain map[int64]int64, items ...jobtest.Item[string]) []string {
 	t.Helper()
 	out := collect.New[string]()
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		k := stream.KeyBy(jobtest.Script(j, "in", items...), first)
 		stream.To(stream.Process(k, "timers", func(r *state.Registry) *scripted {
 			return &scripted{timers: state.EventTimers(r), chain: chain}
@@ -155,7 +155,7 @@ func (e *ender) EndInput(c *stream.Ctx[stream.NoKey, string]) error {
 func TestT09ProcessingTimeTimersAtTheEnd(t *testing.T) {
 	out := collect.New[string]()
 	var late atomic.Int64
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		k := stream.KeyBy(jobtest.Script(j, "in", jobtest.R("a", 1), jobtest.R("b", 2), jobtest.R("c", 3)), first)
 		r := stream.Process(k, "hourly", func(r *state.Registry) *hourly {
 			return &hourly{wall: state.ProcessingTimers(r), event: state.EventTimers(r), late: &late}
@@ -207,7 +207,7 @@ func (f *tally) OnTimer(c *stream.Ctx[string, string], _ time.Time) error {
 
 func TestT11StateScopeInsideATimer(t *testing.T) {
 	out := collect.New[string]()
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		r := jobtest.R[string]
 		s := jobtest.Script(j, "in", r("a", 1), r("a", 2), r("b", 3), jobtest.WM[string](10), r("a", 11), jobtest.WM[string](20))
 		stream.To(stream.Process(stream.KeyBy(s, first), "tally", func(r *state.Registry) *tally {

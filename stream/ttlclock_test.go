@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -41,7 +41,7 @@ func TestTTLCountsFromTheWriteNotFromTheBatch(t *testing.T) {
 		}
 		records = append(records, 10)
 		out := collect.New[string]()
-		jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 			s := stream.FromSlice(j, "in", records)
 			stream.To(stream.Process(stream.KeyBy(s, func(v int) int { return v }), "slow", newSlow), "out", out)
 		})

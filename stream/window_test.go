@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -22,7 +22,7 @@ func counts(t *testing.T, w window.Assigner, opts []stream.Option, items ...jobt
 	t.Helper()
 	out, lateOut := collect.New[string](), collect.New[string]()
 	tag := stream.NewTag[string]("late")
-	jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 		s := jobtest.Script(j, "in", items...)
 		k := stream.KeyBy(s, func(string) string { return "k" })
 		r := stream.Aggregate(k, "count", w, agg.Count[string](), func(_ string, w window.Span, n int64) string {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/liveread"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -42,7 +42,7 @@ type core struct {
 	starts    int64
 	snapshots int64
 	// run is nil before the first step, and after a failure or Close.
-	run    *embedded.Stepped
+	run    *local.Stepped
 	trying int
 	// busy is true while the code under test may be running.
 	busy   bool
@@ -148,7 +148,7 @@ func (c *core) start(from *Snapshot) {
 		// The names of shared files hold the attempt, and must differ from those in another harness's snapshot.
 		c.starts = max(c.starts, from.attempt+1)
 	}
-	o := embedded.SteppedOptions{
+	o := local.SteppedOptions{
 		Parallelism: c.opts.parallelism, MaxParallelism: c.opts.maxParallelism, Attempt: c.starts,
 		Blobs: c.blobs, Now: func() int64 { return c.clock.millis }, Logger: logger(c.t),
 	}
@@ -159,7 +159,7 @@ func (c *core) start(from *Snapshot) {
 		o.LSMDir = c.localDir()
 	}
 	c.work(func() (err error) {
-		c.run, err = embedded.NewStepped(c.graph, o)
+		c.run, err = local.NewStepped(c.graph, o)
 		return err
 	})
 	c.failed = false

@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 )
 
@@ -92,7 +92,7 @@ func (c *core) operatorStates(step, noun, name string, kind snapshot.ListKind) [
 }
 
 // lists returns the operator states of a subtask.
-func (c *core) lists(s embedded.Subtask) (lists []snapshot.ListState) {
+func (c *core) lists(s local.Subtask) (lists []snapshot.ListState) {
 	c.t.Helper()
 	c.frozen(s, func(part stage.Part) error {
 		lists = part.Lists

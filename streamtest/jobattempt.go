@@ -14,12 +14,13 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
 // attempt is one run of a Job, from Start or Restore to its end.
 type attempt struct {
-	engine   *embedded.Job
+	engine   *local.Job
 	recorder *observe.Recorder
 	cancel   context.CancelCauseFunc
 	// notify wakes the test if it is waiting.
@@ -48,7 +49,7 @@ func attemptOf(ctx context.Context) *attempt {
 }
 
 // startAttempt runs a job in the background. The caller must wait for done.
-func startAttempt(g *graph.Graph, o embedded.Options, notify func()) (a *attempt, err error) {
+func startAttempt(g *graph.Graph, o local.Options, notify func()) (a *attempt, err error) {
 	a = &attempt{notify: notify, done: make(chan struct{}), recorder: observe.NewRecorder(time.Now)}
 	for _, n := range g.Nodes {
 		if f, ok := n.Body.(stage.SourceFactory); ok && f.EnumeratorFormat() == logSourceFormat {
@@ -56,7 +57,7 @@ func startAttempt(g *graph.Graph, o embedded.Options, notify func()) (a *attempt
 		}
 	}
 	o.OnEvent = a.event
-	if a.engine, err = embedded.New(g, o); err != nil {
+	if a.engine, err = local.New(g, o); err != nil {
 		return nil, err
 	}
 	recorded := observe.NewContext(context.Background(), a.recorder)
@@ -72,12 +73,12 @@ func startAttempt(g *graph.Graph, o embedded.Options, notify func()) (a *attempt
 	return a, nil
 }
 
-func (a *attempt) event(e embedded.Event) {
+func (a *attempt) event(e local.Event) {
 	switch e.Kind {
-	case embedded.Started:
+	case local.Started:
 		a.started.Store(true)
 		a.notify()
-	case embedded.CheckpointCompleted:
+	case local.CheckpointCompleted:
 		a.completed.Store(e.Checkpoint)
 	}
 }

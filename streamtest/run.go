@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -130,7 +130,7 @@ func reportUnreached(t testing.TB, crashes []Crash, start int, emitted int64) {
 }
 
 // makeJob builds a job that writes to out. If p is not nil, it paces the job's sources.
-func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out *collect.Sink[T], config runConfig, blobs storage.Blobs, p *pace) *embedded.Job {
+func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out *collect.Sink[T], config runConfig, blobs storage.Blobs, p *pace) *local.Job {
 	t.Helper()
 	j, s := describe(t, build)
 	stream.To(s, outputID, out)
@@ -140,7 +140,7 @@ func makeJob[T any](t testing.TB, build func(*stream.Job) stream.Stream[T], out 
 			t.Fatal(err)
 		}
 	}
-	job, err := embedded.New(g, o)
+	job, err := local.New(g, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func describe[T any](t testing.TB, build func(*stream.Job) stream.Stream[T]) (*s
 
 // plan returns the graph of a job and the options for one attempt, which does not restart and takes
 // checkpoints only on request.
-func plan(t testing.TB, j *stream.Job, config runConfig, blobs storage.Blobs) (*graph.Graph, embedded.Options) {
+func plan(t testing.TB, j *stream.Job, config runConfig, blobs storage.Blobs) (*graph.Graph, local.Options) {
 	t.Helper()
 	g, err := j.Build()
 	if err != nil {
@@ -173,14 +173,14 @@ func plan(t testing.TB, j *stream.Job, config runConfig, blobs storage.Blobs) (*
 	code := j.Options()
 	// The first periodic checkpoint comes at a random point of the interval, but after MinPause.
 	const never = 24 * time.Hour
-	o := embedded.Options{
+	o := local.Options{
 		Parallelism: cmp.Or(config.parallelism, code.Parallelism), MaxParallelism: code.MaxParallelism, Storage: blobs,
 		Checkpoint: checkpoint.Options{Interval: never, MinPause: never}, Restart: checkpoint.None{},
 		BufferTimeout: code.BufferTimeout, WatermarkInterval: code.WatermarkInterval, RuntimeMode: code.RuntimeMode,
 		Logger: logger(t),
 	}
 	if config.backend == stream.LSM {
-		o.StateBackend = embedded.LSM
+		o.StateBackend = local.LSM
 		o.LSMMemory = memory.NoBudget
 		o.LSMDir = t.TempDir()
 	}
@@ -205,7 +205,7 @@ func paceSource(n *graph.Node, p *pace) error {
 
 // drive runs one attempt and triggers its checkpoints until the attempt crashes or finishes.
 // covered is the number of this attempt's source records that its last checkpoint includes.
-func drive(ctx context.Context, job *embedded.Job, p *pace, every int64, crash Crash) (covered int64, crashed bool, err error) {
+func drive(ctx context.Context, job *local.Job, p *pace, every int64, crash Crash) (covered int64, crashed bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1)

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -19,7 +20,6 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 )
 
@@ -94,7 +94,7 @@ func (c *core) keyed(step string, name []string) *graph.Node {
 
 // frozen freezes a subtask's state, passes it to read, and releases it. It calls the function's
 // codecs, but none of its hooks.
-func (c *core) frozen(s embedded.Subtask, read func(stage.Part) error) {
+func (c *core) frozen(s local.Subtask, read func(stage.Part) error) {
 	c.t.Helper()
 	c.work(func() (err error) {
 		var part stage.Part
@@ -137,7 +137,7 @@ func (s *sections) Section(st snapshot.State, _ int, data []byte) error {
 const allGroups = -1
 
 // sections returns the sections of a state in a key group of a subtask.
-func (c *core) sections(s embedded.Subtask, name string, group int) []section {
+func (c *core) sections(s local.Subtask, name string, group int) []section {
 	c.t.Helper()
 	found := sections{name: name}
 	c.frozen(s, func(part stage.Part) error {

@@ -1,11 +1,11 @@
 package streamtest
 
-import "github.com/weirstream/weir/runner/embedded"
+import "github.com/weirstream/weir/internal/host/local"
 
 // Snapshot is a snapshot of a harness. It is held in memory and has the same format as a
 // checkpoint. Pass it to Harness.Restore or From.
 type Snapshot struct {
-	stored embedded.StoredSnapshot
+	stored local.StoredSnapshot
 	// ended is true for each input that had ended when the snapshot was taken. The only input
 	// of a Harness fills both elements.
 	ended [2]bool
@@ -22,7 +22,7 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 	h.core.t.Helper()
 	h.core.ensureRunning("Snapshot")
 	h.core.snapshots++
-	var stored *embedded.StoredSnapshot
+	var stored *local.StoredSnapshot
 	h.core.work(func() (err error) {
 		stored, err = h.core.run.Snapshot(h.core.snapshots)
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/jetstream"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -48,7 +48,7 @@ func (s *setup) runJob(ctx context.Context, build func(*stream.Job)) error {
 	if err != nil {
 		return err
 	}
-	run, err := embedded.New(graph, embedded.Options{
+	run, err := local.New(graph, local.Options{
 		Parallelism: 1, Checkpoint: checkpoint.Options{Interval: time.Second, Dir: dir},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})

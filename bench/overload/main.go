@@ -23,7 +23,7 @@ import (
 
 	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -52,12 +52,12 @@ func main() {
 		log.Fatalf("unknown scenario %q", *name)
 	}
 	m, j := &probe{yield: 1}, stream.NewJob("overload")
-	m.options = embedded.Options{Parallelism: *p, StopTimeout: -1, Schemes: []storage.Scheme{&m.store},
+	m.options = local.Options{Parallelism: *p, StopTimeout: -1, Schemes: []storage.Scheme{&m.store},
 		Checkpoint: checkpoint.Options{Dir: "sleepy://checkpoints", Interval: time.Second}}
 	build(m, j)
 	g, err := j.Build()
 	check(err)
-	job, err := embedded.New(g, m.options)
+	job, err := local.New(g, m.options)
 	check(err)
 	endProfile, err := process.Profile(*profile)
 	check(err)

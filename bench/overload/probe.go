@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/bench/internal/process"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 // probe is what a scenario sets and measures.
 type probe struct {
-	options embedded.Options
+	options local.Options
 	store   store
 	began   time.Time
 	// read and done count the records of the source and of the bottleneck. work is the bottleneck's time for one
@@ -104,7 +104,7 @@ func (m *probe) report(samples []sample) (line string) {
 	return line
 }
 
-func checkpoints(job *embedded.Job) string {
+func checkpoints(job *local.Job) string {
 	type took struct {
 		time.Duration
 		mark string
@@ -113,7 +113,7 @@ func checkpoints(job *embedded.Job) string {
 	for _, s := range job.History().Snapshots {
 		switch {
 		case s.Savepoint:
-		case s.State == embedded.SnapshotCompleted:
+		case s.State == local.SnapshotCompleted:
 			all = append(all, took{s.Ended.Sub(s.Triggered), ""})
 		case s.Ended.IsZero():
 			all = append(all, took{time.Since(s.Triggered), ">"})

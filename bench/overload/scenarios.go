@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -134,7 +134,7 @@ var scenarios = map[string]func(*probe, *stream.Job){
 	"lsm": func(m *probe, j *stream.Job) {
 		dir, err := os.MkdirTemp("", "overload")
 		check(err)
-		m.options.StateBackend, m.options.LSMMemory, m.options.LSMDir = embedded.LSM, 64<<20, dir
+		m.options.StateBackend, m.options.LSMMemory, m.options.LSMDir = local.LSM, 64<<20, dir
 		m.counting(j, 5_000_000)
 	},
 	// A table of 200,000 rows counts the distinct values in each of 100 groups. Nothing sleeps.

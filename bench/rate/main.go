@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/config"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -214,7 +214,7 @@ func checkDirUnused(dir, job string) error {
 
 // prepare returns the runnable job, a function that lists the checkpoints completed so far, and a
 // cleanup function.
-func prepare(f flags, j *stream.Job) (*embedded.Job, func() []checkpointResult, func(), error) {
+func prepare(f flags, j *stream.Job) (*local.Job, func() []checkpointResult, func(), error) {
 	g, err := j.Build()
 	if err != nil {
 		return nil, nil, nil, err
@@ -226,7 +226,7 @@ func prepare(f flags, j *stream.Job) (*embedded.Job, func() []checkpointResult, 
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	job, err := embedded.New(g, o)
+	job, err := local.New(g, o)
 	if err != nil {
 		cleanup()
 		return nil, nil, nil, err
@@ -236,15 +236,15 @@ func prepare(f flags, j *stream.Job) (*embedded.Job, func() []checkpointResult, 
 
 // options returns the runner's options, a function that lists the completed checkpoints, and a
 // function that removes the temporary directory.
-func options(f flags) (embedded.Options, func() []checkpointResult, func(), error) {
+func options(f flags) (local.Options, func() []checkpointResult, func(), error) {
 	var mu sync.Mutex
 	seen := []checkpointResult{}
-	o := embedded.Options{Parallelism: f.parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMMemory: f.memory, Logger: f.monitor.log}
+	o := local.Options{Parallelism: f.parallelism, Restart: checkpoint.None{}, StateBackend: local.Backend(f.backend), LSMMemory: f.memory, Logger: f.monitor.log}
 	if f.batch {
 		o.RuntimeMode = stream.Batch
 	}
-	o.OnEvent = func(e embedded.Event) {
-		if e.Kind != embedded.CheckpointCompleted {
+	o.OnEvent = func(e local.Event) {
+		if e.Kind != local.CheckpointCompleted {
 			return
 		}
 		mu.Lock()

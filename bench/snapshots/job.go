@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/ratelimit"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -131,7 +131,7 @@ func (w *wide) Process(_ *stream.Ctx[int64, int64], key int64) error {
 
 // running is a running job.
 type running struct {
-	job    *embedded.Job
+	job    *local.Job
 	dir    string
 	cancel context.CancelFunc
 	ended  chan struct{}
@@ -169,12 +169,12 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 	if err != nil {
 		return nil, err
 	}
-	o := embedded.Options{
-		Parallelism: parallelism, Restart: checkpoint.None{}, StateBackend: embedded.Backend(f.backend), LSMDir: f.localDir, Logger: f.log, RestorePath: f.from,
+	o := local.Options{
+		Parallelism: parallelism, Restart: checkpoint.None{}, StateBackend: local.Backend(f.backend), LSMDir: f.localDir, Logger: f.log, RestorePath: f.from,
 		// The benchmark triggers the checkpoints itself.
 		Checkpoint: checkpoint.Options{Interval: 1000 * time.Hour, Timeout: time.Hour, Dir: f.dir},
 	}
-	if f.backend == string(embedded.LSM) {
+	if f.backend == string(local.LSM) {
 		o.LSMMemory = f.memory
 	} else {
 		o.HeapMemory = f.memory
@@ -183,7 +183,7 @@ func start(ctx context.Context, f flags, c *control, parallelism int) (*running,
 	if _, err := r.written(); err != nil { // exclude the existing files from later measurements
 		return nil, err
 	}
-	if r.job, err = embedded.New(g, o); err != nil {
+	if r.job, err = local.New(g, o); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()

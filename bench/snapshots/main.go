@@ -28,7 +28,7 @@ import (
 	"github.com/weirstream/weir/bench/dist"
 	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/internal/control/config"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 type flags struct {
@@ -124,7 +124,7 @@ func (f *flags) complete(changed, restore, updates string, extra []string) (err 
 		return errors.New("-during must be positive, and -checkpoint-interval, -rate and -warm must not be negative")
 	case f.valueBytes != 8 && f.valueBytes != 100:
 		return fmt.Errorf("invalid -value-bytes %d: want 8 or 100", f.valueBytes)
-	case f.backend != string(embedded.Heap) && f.backend != string(embedded.LSM):
+	case f.backend != string(local.Heap) && f.backend != string(local.LSM):
 		return fmt.Errorf("invalid -backend %q: want heap or lsm", f.backend)
 	}
 	return nil

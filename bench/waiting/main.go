@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -161,7 +162,7 @@ func (o options) printRates() error {
 
 // rate returns the results per second, from a second after the start, and once each failing key has failed.
 func (o options) rate(call function, option stream.Option, failing int64) (rate float64, err error) {
-	err = o.withJob(embedded.Options{}, time.Second, call, option, func(j runningJob) error {
+	err = o.withJob(local.Options{}, time.Second, call, option, func(j runningJob) error {
 		time.Sleep(time.Second)
 		if err := j.await("asyncWaitingKeys", failing); err != nil {
 			return err
@@ -177,7 +178,7 @@ func (o options) rate(call function, option stream.Option, failing int64) (rate 
 func (o options) printMemory() error {
 	process.ResetPeakMemory()
 	begin, cpu := time.Now(), process.CPUTime()
-	lsm := embedded.Options{StateBackend: embedded.LSM, LSMMemory: o.lsmMB * 1_000_000}
+	lsm := local.Options{StateBackend: local.LSM, LSMMemory: o.lsmMB * 1_000_000}
 	return o.withJob(lsm, 10*time.Second, fail, stream.AsyncRetryLater(time.Hour, int(o.records)), func(j runningJob) error {
 		if err := j.await("asyncWaitingRecords", o.records); err != nil {
 			return err
@@ -194,7 +195,7 @@ func (o options) printMemory() error {
 
 // runningJob is a job whose context ends with it.
 type runningJob struct {
-	*embedded.Job
+	*local.Job
 	ctx context.Context
 }
 
@@ -216,7 +217,7 @@ func (j runningJob) await(gauge string, value int64) error {
 }
 
 // withJob runs the job while measure runs.
-func (o options) withJob(eo embedded.Options, interval time.Duration, call function, option stream.Option,
+func (o options) withJob(eo local.Options, interval time.Duration, call function, option stream.Option,
 	measure func(runningJob) error,
 ) error {
 	dir, err := os.MkdirTemp("", "weir-waiting")
@@ -235,10 +236,10 @@ func (o options) withJob(eo embedded.Options, interval time.Duration, call funct
 	}
 	eo.Parallelism, eo.Restart, eo.Logger = 1, checkpoint.None{}, slog.New(slog.DiscardHandler)
 	eo.Checkpoint = checkpoint.Options{Dir: filepath.Join(dir, "checkpoints"), Interval: interval}
-	if eo.StateBackend == embedded.LSM {
+	if eo.StateBackend == local.LSM {
 		eo.LSMDir = filepath.Join(dir, "lsm")
 	}
-	e, err := embedded.New(g, eo)
+	e, err := local.New(g, eo)
 	if err != nil {
 		return err
 	}

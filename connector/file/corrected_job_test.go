@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -35,7 +35,7 @@ func TestRunningJobReadsACorrectedFile(t *testing.T) {
 				upload(t, u.Path, "2\n")
 				return u.Err
 			}))
-			jobtest.Run(t, embedded.Options{
+			jobtest.Run(t, local.Options{
 				Parallelism: parallelism,
 				Checkpoint:  checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Millisecond},
 				Restart:     checkpoint.FixedDelay{Attempts: 100, Delay: 5 * time.Millisecond},

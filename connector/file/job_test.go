@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -55,7 +55,7 @@ func TestF01ExactlyOnceThroughFailures(t *testing.T) {
 			return line, nil
 		}), "out", out)
 	}
-	jobtest.Run(t, embedded.Options{
+	jobtest.Run(t, local.Options{
 		Parallelism: 3,
 		Checkpoint:  checkpoint.Options{Dir: "memory:", Interval: time.Millisecond},
 		Restart:     checkpoint.FixedDelay{Attempts: failures, Delay: time.Microsecond},

@@ -23,10 +23,10 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -73,7 +73,7 @@ func TestOverlappingFilesAreReplayedExactly(t *testing.T) {
 			fsys, records := overlapping(uint64(parallelism))
 			src := file.Source("in", file.JSONLines[int64](), file.In(file.FS(fsys)), file.SplitSize(1000), file.SkipUndecodable())
 			out := collect.New[int64]()
-			jobtest.Run(t, embedded.Options{Parallelism: parallelism, WatermarkInterval: time.Millisecond}, func(j *stream.Job) {
+			jobtest.Run(t, local.Options{Parallelism: parallelism, WatermarkInterval: time.Millisecond}, func(j *stream.Job) {
 				stream.To(countPerSecond(stream.From(j, "in", src, strategy), 3), "out", out)
 			})
 			if got := sumOf(out.Values()); got != records {
@@ -89,7 +89,7 @@ func TestWatchedBacklogAdvancesEventTime(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	out := collect.New[int64]()
-	job := jobtest.Job(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
 		src := file.Source(dir, file.JSONLines[int64](), file.Watch(time.Hour))
 		stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), 1), "out", out)
 	})
@@ -136,7 +136,7 @@ func TestPanicInAPreviewIsLogged(t *testing.T) {
 	})
 	var log strings.Builder
 	out := collect.New[int64]()
-	options := embedded.Options{Parallelism: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	options := local.Options{Parallelism: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	jobtest.Run(t, options, func(j *stream.Job) {
 		stream.To(countPerSecond(stream.From(j, "in", src, ordered), 1), "out", out)
 	})
@@ -178,7 +178,7 @@ func benchmarkReplay(b *testing.B, src *file.Files[int64], w watermark.Strategy[
 	var read, counted atomic.Int64
 	var mu sync.Mutex
 	var peak int64
-	jobtest.Run(b, embedded.Options{Parallelism: parallelism}, func(j *stream.Job) {
+	jobtest.Run(b, local.Options{Parallelism: parallelism}, func(j *stream.Job) {
 		times := stream.Map(stream.From(j, "in", src, w), func(at int64) int64 {
 			read.Add(1)
 			return at
@@ -226,7 +226,7 @@ func TestPreviewOpensNoMoreLargeFilesThanTheReaders(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			content, format := &fstest.MapFile{Data: make([]byte, size)}, new(slowFormat)
 			fsys := fstest.MapFS{"in/a": content, "in/b": content, "in/c": content}
-			jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+			jobtest.Run(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 				src := file.Source("in", format, file.In(file.FS(fsys)))
 				stream.To(countPerSecond(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli)), 1), "out", collect.New[int64]())
 			})

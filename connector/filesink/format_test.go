@@ -17,10 +17,10 @@ import (
 	"github.com/weirstream/weir/codec/protobuf"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/prototest/trippb"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -164,7 +164,7 @@ func writeVisits(t *testing.T, out output, format Format[visit], how Compression
 
 func read[T any](t *testing.T, src *file.Files[T]) []T {
 	got := collect.New[T]()
-	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(job *stream.Job) { stream.To(stream.From(job, "files", src), "out", got) })
+	jobtest.Run(t, local.Options{Parallelism: 1}, func(job *stream.Job) { stream.To(stream.From(job, "files", src), "out", got) })
 	return got.Values()
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -26,7 +26,7 @@ func TestJobRestartsWithOpenFiles(t *testing.T) {
 		const records = 2000
 		out := newOutput(t)
 		var failed atomic.Bool
-		options := embedded.Options{
+		options := local.Options{
 			Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 1, Delay: time.Millisecond},
 			Checkpoint: checkpoint.Options{Interval: 5 * time.Millisecond, Dir: checkpoint.Memory, Retained: 1},
 		}
@@ -58,7 +58,7 @@ func TestJobKeepsUpWithManyFoldersOnASlowStorage(t *testing.T) {
 			return lines
 		}
 		names := countries(41)
-		options := embedded.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Interval: 10 * time.Second, Dir: checkpoint.Memory}}
+		options := local.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Interval: 10 * time.Second, Dir: checkpoint.Memory}}
 		job := jobtest.Job(t, options, func(job *stream.Job) {
 			lines := datagen.Source(-1, func(i int64) string { return names[i%41] }, datagen.Rate(100))
 			stream.To(stream.From(job, "lines", lines), "files", byCountry(out))

@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/testhost"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -36,15 +36,15 @@ func pausingJob(out output, gate *jobtest.Gate, opts ...Option) func(*stream.Job
 	}
 }
 
-func markingOptions(log *bytes.Buffer) embedded.Options {
-	return embedded.Options{
+func markingOptions(log *bytes.Buffer) local.Options {
+	return local.Options{
 		Parallelism: 2, Logger: slog.New(slog.NewTextHandler(log, nil)),
 		Checkpoint: checkpoint.Options{Interval: time.Second, Dir: checkpoint.Memory},
 	}
 }
 
 // stopAfterAMinute returns the path of a savepoint. It needs virtual time.
-func stopAfterAMinute(t *testing.T, o embedded.Options, build func(*stream.Job)) string {
+func stopAfterAMinute(t *testing.T, o local.Options, build func(*stream.Job)) string {
 	job, done := jobtest.Job(t, o, build), make(chan error, 1)
 	go func() { done <- job.Run(t.Context()) }()
 	<-time.After(time.Minute)

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -94,7 +94,7 @@ func TestWriteAheadJobWarnsOfDeadLetters(t *testing.T) {
 		return nil
 	}
 	discard := DeadLetter(func(context.Context, *connector.RecordError) error { return nil })
-	options := embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Checkpoint: checkpoint.Options{Interval: time.Hour, Dir: t.TempDir()}}
+	options := local.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Checkpoint: checkpoint.Options{Interval: time.Hour, Dir: t.TempDir()}}
 	jobtest.Run(t, options, func(job *stream.Job) {
 		stream.To(stream.FromSlice(job, "numbers", []int{6, 7, 8}), "out", WriteAhead(codec.Int(), write, discard))
 	})

@@ -23,8 +23,8 @@ import (
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -74,7 +74,7 @@ func TestArchiveThenTopic(t *testing.T) {
 	const failures = 6
 	var seen, failed atomic.Int64
 	out := collect.NewExactlyOnce[string]()
-	job := jobtest.Job(t, embedded.Options{
+	job := jobtest.Job(t, local.Options{
 		Parallelism: 2,
 		Checkpoint:  checkpoint.Options{Dir: "memory:", Interval: time.Millisecond},
 		Restart:     checkpoint.FixedDelay{Attempts: failures, Delay: time.Microsecond},

@@ -22,9 +22,9 @@ import (
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -85,7 +85,7 @@ func TestArchiveOfTheFileSinkIsReplayedBeforeATopic(t *testing.T) {
 	}
 	expect.NoError(t, client.ProduceSync(t.Context(), records...).FirstErr())
 	broker, archive := kafka.Brokers(fake.ListenAddrs()...), t.TempDir()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}, func(j *stream.Job) {
 		old := stream.From(j, "old", kafka.Source("old", codec.String(), broker, kafka.Until(kafka.Latest())), watermark.Monotonous(secondOf))
 		stream.To(old, "archive", filesink.New(filesink.Local(archive), filesink.Lines(), filesink.FolderByTime("2006-01-02/15")))
 	})
@@ -98,7 +98,7 @@ func TestArchiveOfTheFileSinkIsReplayedBeforeATopic(t *testing.T) {
 			for i, run := range []struct{ stall, windows int }{{hour + hour/2, 59}, {3*hour + hour/2, 179}, {-1, 300}} {
 				chain := hybrid.Then(hybrid.New(file.Source(archive, stalling{file.Lines(), strconv.Itoa(run.stall)})),
 					kafka.Source("new", codec.String(), broker, kafka.DiscoverEvery(50*time.Millisecond)))
-				options := embedded.Options{Parallelism: parallelisms[i], Checkpoint: checkpoint.Options{Dir: dir, Interval: 20 * time.Millisecond}}
+				options := local.Options{Parallelism: parallelisms[i], Checkpoint: checkpoint.Options{Dir: dir, Interval: 20 * time.Millisecond}}
 				job := jobtest.Job(t, options, func(j *stream.Job) {
 					in := stream.From(j, "in", chain, watermark.Bounded(5*time.Second, secondOf))
 					stream.To(stream.Aggregate(stream.KeyBy(in, func(string) string { return "" }), "count", window.Tumbling(time.Minute), agg.Count[string](),

@@ -24,11 +24,11 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -149,7 +149,7 @@ func (l lines) await(t *testing.T, parts ...string) {
 // copyJob copies s.in to s.out until the returned function suspends it.
 func (f *fixture) copyJob() (log lines, suspend func()) {
 	log = make(lines, 1000)
-	job := jobtest.Job(f.t, embedded.Options{
+	job := jobtest.Job(f.t, local.Options{
 		// The interval must exceed a commit to a distant server, or the sink's backlog throttles the job.
 		Checkpoint: checkpoint.Options{Interval: 500 * time.Millisecond, Dir: f.t.TempDir()},
 		Logger:     slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),

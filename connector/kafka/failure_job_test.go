@@ -22,11 +22,11 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/host/local"
 	weirsnapshot "github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/script"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -212,7 +212,7 @@ type result struct {
 type process struct {
 	taken chan result
 	gate  *gate
-	job   *embedded.Job
+	job   *local.Job
 	read  chan string // values that went through it
 	ended chan error
 }
@@ -222,7 +222,7 @@ type process struct {
 // two-phase, bounded, stands=FILE, -s PATH, --rewind, --fresh and --accept-loss ID.
 func (s *stage) launch(name string, words []string) {
 	p := &process{gate: &gate{}, taken: make(chan result, 1), read: make(chan string, 1000), ended: make(chan error, 1)}
-	o := embedded.Options{Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Interval: 10_000 * time.Hour, Retained: 3}}
+	o := local.Options{Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Interval: 10_000 * time.Hour, Retained: 3}}
 	dir, sink, timeout, source := "weir", "rows", defaultTransactionTimeout, []SourceOption{StartAt(Earliest()), s.brokers()}
 	stands, delivery := false, ExactlyOnce("p")
 	for i := 0; i < len(words); i++ {
@@ -263,9 +263,9 @@ func (s *stage) launch(name string, words []string) {
 	}
 	o.Checkpoint.Dir = s.path(dir)
 	o.Storage = gatedBlobs{file.New(o.Checkpoint.Dir), p.gate}
-	started := make(chan embedded.Event, 1)
-	o.OnEvent = func(e embedded.Event) {
-		if e.Kind == embedded.Started {
+	started := make(chan local.Event, 1)
+	o.OnEvent = func(e local.Event) {
+		if e.Kind == local.Started {
 			started <- e
 		}
 	}
@@ -290,7 +290,7 @@ func (s *stage) launch(name string, words []string) {
 }
 
 // runs waits until a process runs the job, or has ended.
-func (s *stage) runs(p *process, started <-chan embedded.Event) {
+func (s *stage) runs(p *process, started <-chan local.Event) {
 	s.Helper()
 	select {
 	case e := <-started:

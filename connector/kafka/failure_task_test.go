@@ -11,9 +11,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -27,7 +27,7 @@ func TestRule10FailedRecordIsNotATolerableFailure(t *testing.T) {
 		blobs := mem.New()
 		c.put(in, 0, "a", "b", "c")
 		run := func(tooLarge string) error {
-			o := embedded.Options{Storage: blobs, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{
+			o := local.Options{Storage: blobs, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{
 				Dir: checkpoint.Memory, Interval: 20 * time.Millisecond, TolerableFailures: checkpoint.Unlimited,
 			}}
 			job := jobtest.Job(t, o, func(j *stream.Job) {

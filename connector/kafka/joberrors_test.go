@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -25,7 +25,7 @@ import (
 // failing runs a whole job that must fail and returns its error.
 func failing(t *testing.T, build func(*stream.Job)) error {
 	t.Helper()
-	job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, build)
+	job := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, build)
 	ctx := deadline(t)
 	err := job.Run(ctx)
 	if err == nil || ctx.Err() != nil {
@@ -87,9 +87,9 @@ func TestJobFailsOnUndecodableRecord(t *testing.T) {
 	end := Until(Latest())
 
 	// count runs a job that counts per window.
-	count := func(src *TopicSource[bill]) ([]int64, *embedded.Job) {
+	count := func(src *TopicSource[bill]) ([]int64, *local.Job) {
 		out := collect.New[int64]()
-		job := jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+		job := jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 			k := stream.KeyBy(stream.From(j, "bills", src, when), func(bill) string { return "all" })
 			stream.To(stream.Aggregate(k, "count", window.Tumbling(10*time.Millisecond), agg.Count[bill](),
 				func(_ string, _ window.Span, n int64) int64 { return n }), "out", out)
@@ -99,7 +99,7 @@ func TestJobFailsOnUndecodableRecord(t *testing.T) {
 
 	t.Run("fail", func(t *testing.T) {
 		hold, out := jobtest.NewGate(), collect.New[string]()
-		other := jobtest.Job(t, embedded.Options{}, func(j *stream.Job) {
+		other := jobtest.Job(t, local.Options{}, func(j *stream.Job) {
 			stream.To(jobtest.Script(j, "in", jobtest.Hold[string](hold), jobtest.R("still here", 1)), "out", out)
 		})
 		done := make(chan error, 1)
@@ -128,7 +128,7 @@ func TestJobFailsOnUndecodableRecord(t *testing.T) {
 	t.Run("side output", func(t *testing.T) {
 		dead := collect.New[string]()
 		var good = collect.New[string]()
-		jobtest.Run(t, embedded.Options{}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{}, func(j *stream.Job) {
 			s := stream.From(j, "bills", SourceFunc(topic, WithUndecodable(values), end, c.brokers()))
 			stream.To(stream.FlatMap(s, func(d Decoded[bill], emit func(string)) {
 				if d.Err != "" {
@@ -153,7 +153,7 @@ func TestJobCountsSkippedRecords(t *testing.T) {
 	topic := c.topic(1)
 	c.put(topic, 0, "a", "bad", "b")
 	out := collect.New[string]()
-	job := jobtest.Job(t, embedded.Options{}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{}, func(j *stream.Job) {
 		stream.To(stream.From(j, "in", Source(topic, text{}, SkipUndecodable(), c.brokers())), "out", out)
 	})
 	ctx, cancel := context.WithCancel(t.Context())

@@ -16,9 +16,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -42,7 +42,7 @@ func TestLimitedLoginsAreRetried(t *testing.T) {
 	})
 	brokers := Brokers(fake.ListenAddrs()...)
 	login := Client(kgo.SASL(plain.Auth{User: "user", Pass: "secret"}.AsMechanism()))
-	options := embedded.Options{
+	options := local.Options{
 		Parallelism: 2,
 		Restart:     checkpoint.None{},
 		Checkpoint:  checkpoint.Options{Dir: "memory:", Interval: time.Minute},
@@ -78,7 +78,7 @@ func TestHooksOfAClientWithALoginSeeUnchangedConnections(t *testing.T) {
 	defer fake.Close()
 	var seen connectionTypes
 	options := Client(kgo.SASL(plain.Auth{User: "user", Pass: "secret"}.AsMechanism()), kgo.WithHooks(&seen))
-	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
 		stream.To(stream.FromSlice(j, "in", numbers(0, 1)), "out", Sink("t", text{}, Brokers(fake.ListenAddrs()...), options))
 	})
 	if seen.plain.Load() == 0 || seen.wrapped.Load() > 0 {

@@ -24,9 +24,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -72,13 +72,13 @@ func (s *secure) trusting(own ...tls.Certificate) kgo.Opt {
 }
 
 // copyJob copies a topic to another exactly once. check sees each value.
-func copyJob(t *testing.T, from, to string, with []ClientOption, restart checkpoint.Restart, check func(string) error, source ...SourceOption) *embedded.Job {
+func copyJob(t *testing.T, from, to string, with []ClientOption, restart checkpoint.Restart, check func(string) error, source ...SourceOption) *local.Job {
 	t.Helper()
 	sink := []SinkOption{ExactlyOnce("weir.secure")}
 	for _, o := range with {
 		source, sink = append(source, o), append(sink, o)
 	}
-	options := embedded.Options{Parallelism: 2, Restart: restart, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: 20 * time.Millisecond}}
+	options := local.Options{Parallelism: 2, Restart: restart, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: 20 * time.Millisecond}}
 	return jobtest.Job(t, options, func(j *stream.Job) {
 		in := stream.From(j, "in", Source(from, text{}, source...))
 		checked := stream.TryMap(in, func(v string) (string, error) { return v, check(v) })

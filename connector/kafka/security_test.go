@@ -27,8 +27,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -127,7 +127,7 @@ func copied(t *testing.T, servers []string, patience time.Duration, opts ...kgo.
 	client := kafka.Client(opts...)
 	brokers := kafka.Brokers(servers...)
 	soon := kafka.StartTimeout(patience)
-	o := embedded.Options{Parallelism: 2, Restart: checkpoint.None{}}
+	o := local.Options{Parallelism: 2, Restart: checkpoint.None{}}
 	o.Checkpoint = checkpoint.Options{Dir: checkpoint.Memory, Interval: 10 * time.Millisecond}
 	job := jobtest.Job(t, o, func(j *stream.Job) {
 		in := stream.From(j, "in", kafka.Source("in", codec.String(), kafka.Until(kafka.Latest()), client, brokers, soon))

@@ -21,10 +21,10 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -93,7 +93,7 @@ func TestResultsOfOldEventsStayInTheirTopic(t *testing.T) {
 		} {
 			topic, old := c.topicWith(weekOfRetention), daysAgo(30)
 			var log strings.Builder
-			o := embedded.Options{
+			o := local.Options{
 				Parallelism: 1, Storage: mem.New(), Restart: checkpoint.None{}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 				Checkpoint: checkpoint.Options{Interval: time.Second},
 			}

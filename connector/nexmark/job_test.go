@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -28,7 +28,7 @@ func TestHighestBids(t *testing.T) {
 	}
 	for _, p := range []int{1, 3} {
 		out := collect.New[[2]int64]()
-		jobtest.Run(t, embedded.Options{Parallelism: p}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{Parallelism: p}, func(j *stream.Job) {
 			events := stream.From(j, "events", Source(c), watermark.Bounded[Event](20*time.Millisecond, nil))
 			bids := stream.Filter(events, func(e Event) bool { return e.Kind == BidEvent })
 			all := stream.KeyBy(bids, func(Event) string { return "" })

@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -45,7 +45,7 @@ func testSilentFailover(t *testing.T, m mode, fault string) {
 	proxy := tcpproxy.New(t, server)
 	url := URL(strings.Replace(db.url, server, proxy.Address+","+server, 1))
 	var generated atomic.Int64
-	job := jobtest.Job(t, embedded.Options{
+	job := jobtest.Job(t, local.Options{
 		Parallelism: 2, Checkpoint: checkpoint.Options{Interval: 500 * time.Millisecond, Dir: t.TempDir()},
 		Restart: checkpoint.FixedDelay{Attempts: 3, Delay: time.Second},
 	}, func(j *stream.Job) {

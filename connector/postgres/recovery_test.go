@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -129,7 +129,7 @@ func TestRealJobSurvivesServerCrash(t *testing.T) {
 	crashed := make(chan struct{})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	job := jobtest.Job(t, embedded.Options{
+	job := jobtest.Job(t, local.Options{
 		Parallelism: 2, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: t.TempDir()},
 		Restart: checkpoint.FixedDelay{Attempts: 10, Delay: time.Millisecond},
 	}, func(j *stream.Job) {

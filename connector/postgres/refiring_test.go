@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -33,7 +33,7 @@ func TestRealSinkOfWindowsThatFireAgainBecomesAnUpsert(t *testing.T) {
 	t.Parallel()
 	db, gate := newDB(t, windowCounts), jobtest.NewGate()
 	windows := window.Tumbling(50 * time.Millisecond)
-	o := embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+	o := local.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 	jobtest.StopAtGate(t, o, gate, func(j *stream.Job) {
 		stream.To(countClicks(j, gate, windows), "out", Sink[windowCount]("counts", URL(db.url)), stream.Intended())
 	})
@@ -56,7 +56,7 @@ func TestRealMergedSessionsLeaveNoRowOfTheirParts(t *testing.T) {
 		stream.To(sessions, "out", UpsertSink[windowCount]("counts", URL(db.url), isRetracted))
 	}
 	const rows = "SELECT began || ':' || clicks FROM counts ORDER BY began"
-	o := embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+	o := local.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 	jobtest.StopAtGate(t, o, gate, job)
 	db.expect(rows, "0:1", "50:1")
 	gate.Open()

@@ -20,10 +20,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
 )
@@ -98,7 +98,7 @@ func runCopier(t *testing.T, arguments string) {
 	var copiesEvery bool
 	_, err := fmt.Sscan(arguments, &url, &dir, &slot, &parallelism, &copiesEvery)
 	expect.NoError(t, err)
-	expect.NoError(t, jobtest.Job(t, embedded.Options{
+	expect.NoError(t, jobtest.Job(t, local.Options{
 		Parallelism: parallelism, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: dir, Interval: 30 * time.Millisecond},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}, func(j *stream.Job) {

@@ -16,10 +16,10 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/setaside"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
 )
@@ -39,7 +39,7 @@ const (
 // follower is a job that serves the table items, whose ids are below 40.
 type follower struct {
 	*testDB
-	options  embedded.Options
+	options  local.Options
 	settings jobcontext.Postgres
 	dry      bool
 	// slotPatience is 0 unless a test has two jobs. memory is 0 for that of the machine.
@@ -50,7 +50,7 @@ type follower struct {
 	// extend adds to the job. It may be nil.
 	extend   func(*Database)
 	view     *tables.View[int, item]
-	job      *embedded.Job
+	job      *local.Job
 	recorder *observe.Recorder
 	// err is valid once ended is closed.
 	ended  chan struct{}
@@ -62,7 +62,7 @@ func newFollower(db *testDB) *follower {
 	db.dropSlotsAtEnd()
 	return &follower{
 		testDB: db, settings: jobcontext.Postgres{SlotName: db.schema, URL: func() string { return db.url }},
-		options: embedded.Options{Parallelism: 2, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: db.t.TempDir(), Interval: time.Hour}},
+		options: local.Options{Parallelism: 2, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: db.t.TempDir(), Interval: time.Hour}},
 	}
 }
 
@@ -113,7 +113,7 @@ func (f *follower) start() *follower {
 	return f
 }
 
-func (f *follower) newJob(build func(*stream.Job)) *embedded.Job {
+func (f *follower) newJob(build func(*stream.Job)) *local.Job {
 	if f.badRecords == "" {
 		return jobtest.Job(f.t, f.options, build)
 	}
@@ -126,7 +126,7 @@ func (f *follower) newJob(build func(*stream.Job)) *embedded.Job {
 			expect.NoError(f.t, setaside.Add(g, n, filepath.Join(f.badRecords, n.ID), setaside.Options{ExactlyOnce: true}))
 		}
 	}
-	job, err := embedded.New(g, f.options)
+	job, err := local.New(g, f.options)
 	expect.NoError(f.t, err)
 	return job
 }

@@ -20,10 +20,10 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
 )
@@ -70,9 +70,9 @@ func (v *victim) Write(line []byte) (int, error) {
 	return os.Stderr.Write(line)
 }
 
-func (v *victim) observe(e embedded.Event) {
+func (v *victim) observe(e local.Event) {
 	limit := map[string]int64{"snapshot": 2, "after-hand-over": 1, "log": 15}[v.moment]
-	if e.Kind == embedded.CheckpointCompleted && v.armed.Load() && v.checkpoints.Add(1) == limit {
+	if e.Kind == local.CheckpointCompleted && v.armed.Load() && v.checkpoints.Add(1) == limit {
 		v.die()
 	}
 }
@@ -106,7 +106,7 @@ func runVictim(t *testing.T, fields string) {
 	var v victim
 	_, err := fmt.Sscan(fields, &v.url, &v.dir, &v.slot, &v.moment, &v.parallelism, &v.snapshot)
 	expect.NoError(t, err)
-	expect.NoError(t, jobtest.Job(t, embedded.Options{
+	expect.NoError(t, jobtest.Job(t, local.Options{
 		Parallelism: v.parallelism, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: v.dir, Interval: 100 * time.Millisecond},
 		Logger: slog.New(slog.NewTextHandler(&v, nil)), OnEvent: v.observe,
 	}, v.build).Run(jobcontext.With(t.Context(), func(c *jobcontext.Values) {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
 )
@@ -26,7 +26,7 @@ func (f *follower) runScheduled(out *collect.Sink[tables.Change[int, item]]) {
 	g, err := j.Build()
 	expect.NoError(f.t, err)
 	g.ScheduledRun = true
-	job, err := embedded.New(g, f.options)
+	job, err := local.New(g, f.options)
 	expect.NoError(f.t, err)
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 	defer cancel()

@@ -18,10 +18,10 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
@@ -141,7 +141,7 @@ func (b *bank) run(parallelism int) (kill func()) {
 	o.Checkpoint.Interval = 50 * time.Millisecond
 	o.Restart = checkpoint.None{}
 	if b.rng.IntN(2) == 0 {
-		o.StateBackend, o.LSMDir = embedded.LSM, b.t.TempDir()
+		o.StateBackend, o.LSMDir = local.LSM, b.t.TempDir()
 	}
 	job, ended := jobtest.Job(b.t, o, b.build), make(chan error, 1)
 	ctx, cancel := context.WithCancel(jobcontext.With(b.t.Context(), func(v *jobcontext.Values) { v.Postgres = b.settings }))

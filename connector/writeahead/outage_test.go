@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -30,7 +30,7 @@ func TestJobSurvivesAnOutageOfItsStorageWithoutARestart(t *testing.T) {
 		g, err := built.Build()
 		j.check(err)
 		disk := storagetest.NewFaulty(j.blobs)
-		running, err := embedded.New(g, embedded.Options{
+		running, err := local.New(g, local.Options{
 			Storage: disk,
 			Restart: checkpoint.None{},
 			Checkpoint: checkpoint.Options{

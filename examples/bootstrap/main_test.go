@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
@@ -22,7 +22,7 @@ import (
 func run(t *testing.T, from string) []string {
 	t.Helper()
 	out := collect.New[string]()
-	o := embedded.Options{Logger: strict.Logger(t), RestorePath: from, Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+	o := local.Options{Logger: strict.Logger(t), RestorePath: from, Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 	jobtest.Run(t, o, func(j *stream.Job) { stream.To(accounts(j), "out", out) })
 	got := out.Values()
 	slices.Sort(got)

@@ -10,13 +10,13 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
 // run runs the job in a checkpoint directory and returns what it emitted.
-func run(t *testing.T, o options, e embedded.Options) []string {
+func run(t *testing.T, o options, e local.Options) []string {
 	t.Helper()
 	out := collect.New[group]()
 	jobtest.Run(t, e, func(job *stream.Job) { stream.To(o.groups(job), "out", out) })
@@ -35,14 +35,14 @@ func check(t *testing.T, got []string, want ...string) {
 }
 
 func TestThreeAreEmittedTogether(t *testing.T) {
-	e := embedded.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
+	e := local.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
 	check(t, run(t, options{events: 9, count: 3}, e),
 		"[event1,event2,event3]", "[event4,event5,event6]", "[event7,event8,event9]")
 }
 
 func TestBufferedRecordsSurviveAStop(t *testing.T) {
 	dir := t.TempDir()
-	e := embedded.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: dir}}
+	e := local.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: dir}}
 	check(t, run(t, options{events: 10, count: 3}, e),
 		"[event1,event2,event3]", "[event4,event5,event6]", "[event7,event8,event9]")
 	final, err := filepath.Glob(filepath.Join(dir, "test", "chk-*"))
@@ -54,7 +54,7 @@ func TestBufferedRecordsSurviveAStop(t *testing.T) {
 }
 
 func TestAlarmAfterValuesAboveAThreshold(t *testing.T) {
-	e := embedded.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
+	e := local.Options{Logger: strict.Logger(t), Checkpoint: checkpoint.Options{Interval: interval, Dir: t.TempDir()}}
 	check(t, run(t, options{events: 9, count: 2, threshold: 5}, e), "[event6,event7]", "[event8,event9]")
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -42,7 +42,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := options{path}
-		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { stream.Print(o.alerts(job), "alert") }).Run(t.Context())
+		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { stream.Print(o.alerts(job), "alert") }).Run(t.Context())
 		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)

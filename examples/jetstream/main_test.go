@@ -13,10 +13,10 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 func TestRealCountsContinueAfterASuspension(t *testing.T) {
@@ -26,7 +26,7 @@ func TestRealCountsContinueAfterASuspension(t *testing.T) {
 	out := client.Create(jetstream.StreamConfig{Name: "OUT", Subjects: []string{"out.>"}, AllowAtomicPublish: true})
 	dir := t.TempDir()
 	for round := range 2 {
-		job := jobtest.Job(t, embedded.Options{Logger: strict.Logger(t), Parallelism: 1 + round, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: dir}}, o.build)
+		job := jobtest.Job(t, local.Options{Logger: strict.Logger(t), Parallelism: 1 + round, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: dir}}, o.build)
 		ended := make(chan error, 1)
 		go func() { ended <- job.Run(t.Context()) }()
 		var want []string

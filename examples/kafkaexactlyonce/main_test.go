@@ -17,8 +17,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 func TestPoisonRecord(t *testing.T) {
@@ -51,11 +51,11 @@ func testPoison(t *testing.T, servers string) {
 	}
 
 	var failures int
-	job := jobtest.Job(t, embedded.Options{
+	job := jobtest.Job(t, local.Options{
 		Logger:     strict.Logger(t, "poison record"),
 		Checkpoint: checkpoint.Options{Interval: time.Second, MinPause: 500 * time.Millisecond, Dir: t.TempDir()},
-		OnEvent: func(e embedded.Event) {
-			if e.Kind == embedded.Failed {
+		OnEvent: func(e local.Event) {
+			if e.Kind == local.Failed {
 				failures++
 			}
 		},

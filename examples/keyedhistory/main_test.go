@@ -8,14 +8,14 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
 func TestEveryRecordEmitsTheHistoryOfItsKey(t *testing.T) {
 	out := collect.New[history]()
-	jobtest.Run(t, embedded.Options{Logger: strict.Logger(t)}, func(job *stream.Job) { stream.To(histories(job), "out", out) })
+	jobtest.Run(t, local.Options{Logger: strict.Logger(t)}, func(job *stream.Job) { stream.To(histories(job), "out", out) })
 
 	got := map[string][]string{}
 	for _, h := range out.Values() {

@@ -8,15 +8,15 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
 func TestLinesAreCountedByLevelAndMinute(t *testing.T) {
 	o := options{input: "testdata/logs"}
 	out := collect.New[count]()
-	jobtest.Run(t, embedded.Options{Logger: strict.Logger(t, "web-12.log.gz")}, func(job *stream.Job) { stream.To(o.counts(job), "out", out) })
+	jobtest.Run(t, local.Options{Logger: strict.Logger(t, "web-12.log.gz")}, func(job *stream.Job) { stream.To(o.counts(job), "out", out) })
 
 	var got []string
 	for _, c := range out.Values() {

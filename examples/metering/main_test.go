@@ -21,9 +21,9 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -118,7 +118,7 @@ func TestRealMetering(t *testing.T) {
 			must(err)
 			must(client.ProduceSync(ctx, &kgo.Record{Topic: name, Value: value}).FirstErr())
 		}
-		job := jobtest.Job(t, embedded.Options{Logger: strict.Logger(t), Parallelism: parallelism, Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond, Dir: checkpoints}}, o.build)
+		job := jobtest.Job(t, local.Options{Logger: strict.Logger(t), Parallelism: parallelism, Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond, Dir: checkpoints}}, o.build)
 		running, stop := context.WithCancel(configured)
 		ended := make(chan error)
 		go func() { err := job.Run(running); stop(); ended <- err }()

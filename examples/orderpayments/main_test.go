@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -20,7 +20,7 @@ var sample = options{"testdata/orders.jsonl", "testdata/payments.jsonl"}
 
 func TestOrdersAreJoinedWithTheirPayments(t *testing.T) {
 	var out strings.Builder
-	jobtest.Run(t, embedded.Options{Logger: strict.Logger(t), Parallelism: 3}, func(job *stream.Job) { sample.build(job, &out) })
+	jobtest.Run(t, local.Options{Logger: strict.Logger(t), Parallelism: 3}, func(job *stream.Job) { sample.build(job, &out) })
 	want := []string{
 		`{"order":"R&D é","payment":"p5"}` + "\n",
 		`{"order":"at-once","payment":"p2"}` + "\n",
@@ -47,7 +47,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := options{sample.orders, path}
-		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
+		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
 		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/examples/internal/strict"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -25,7 +25,7 @@ func TestSessionsArePrintedAsJSONLines(t *testing.T) {
 	for _, mode := range []stream.RuntimeMode{stream.Streaming, stream.Batch} {
 		o := options{input: "testdata/clicks.jsonl"}
 		var out strings.Builder
-		jobtest.Run(t, embedded.Options{Logger: strict.Logger(t), Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
+		jobtest.Run(t, local.Options{Logger: strict.Logger(t), Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
 		got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
@@ -41,7 +41,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := options{path}
-		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
+		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
 		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 func (s *Server) checkpoints(*http.Request) (any, error) {
@@ -20,16 +20,16 @@ func (s *Server) checkpoints(*http.Request) (any, error) {
 		c := s.checkpoint(sn)
 		doc.History = append(doc.History, c)
 		switch {
-		case sn.State == embedded.SnapshotInProgress:
+		case sn.State == local.SnapshotInProgress:
 			doc.Counts.InProgress++
-		case sn.State == embedded.SnapshotFailed:
+		case sn.State == local.SnapshotFailed:
 			first(&doc.Latest.Failed, c)
 		case sn.Savepoint:
 			first(&doc.Latest.Savepoint, c)
 		default:
 			first(&doc.Latest.Completed, c)
 		}
-		if sn.State == embedded.SnapshotCompleted {
+		if sn.State == local.SnapshotCompleted {
 			done = append(done, c)
 		}
 	}
@@ -48,7 +48,7 @@ func first(p **rest.Checkpoint, c rest.Checkpoint) {
 	}
 }
 
-func (s *Server) checkpoint(sn embedded.SnapshotStatus) rest.Checkpoint {
+func (s *Server) checkpoint(sn local.SnapshotStatus) rest.Checkpoint {
 	c := rest.Checkpoint{
 		Class: "completed", Status: rest.CheckpointCompleted, ID: sn.ID, Savepoint: sn.Savepoint, Type: "CHECKPOINT",
 		Triggered: millis(sn.Triggered), LatestAck: millis(sn.Ended), Bytes: sn.Bytes, StateSize: sn.FullBytes,
@@ -62,12 +62,12 @@ func (s *Server) checkpoint(sn embedded.SnapshotStatus) rest.Checkpoint {
 	}
 	ended := sn.Ended
 	switch sn.State {
-	case embedded.SnapshotInProgress:
+	case local.SnapshotInProgress:
 		c.Class = "in_progress"
 		c.Status = rest.CheckpointInProgress
 		c.Path = ""
 		ended = s.Now()
-	case embedded.SnapshotFailed:
+	case local.SnapshotFailed:
 		c.Class = "failed"
 		c.Status = rest.CheckpointFailed
 		c.Path = ""

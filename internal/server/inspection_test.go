@@ -22,8 +22,8 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -38,12 +38,12 @@ type inspected struct {
 }
 
 func inspect(t *testing.T, build func(*stream.Job)) *inspected {
-	o := embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Hour}}
+	o := local.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Hour}}
 	j := stream.NewJob("test") // A job of jobtest would show records in its errors.
 	build(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
-	job, err := embedded.New(g, o)
+	job, err := local.New(g, o)
 	expect.NoError(t, err)
 	recorder := observe.NewRecorder(time.Now)
 	ctx, cancel := context.WithCancel(observe.NewContext(t.Context(), recorder))

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -30,7 +31,7 @@ import (
 type Job interface {
 	Status() embedded.Status
 	Plan() *graph.Plan
-	History() embedded.History
+	History() local.History
 	// The methods that take a snapshot block until the snapshot is done or the job has ended. An
 	// empty dir selects the default directory. If a method returns both a path and an error, the
 	// savepoint at that path is complete despite the error.
@@ -38,7 +39,7 @@ type Job interface {
 	Savepoint(ctx context.Context, dir string) (path string, err error)
 	StopWithSavepoint(ctx context.Context, dir string) (path string, err error)
 	DrainWithSavepoint(ctx context.Context, dir string) (path string, err error)
-	SavepointWith(ctx context.Context, o embedded.SavepointOptions) (path string, err error)
+	SavepointWith(ctx context.Context, o local.SavepointOptions) (path string, err error)
 	// Dispose deletes a savepoint, unless a ledger shows that a job needs it.
 	Dispose(ctx context.Context, path string) error
 }

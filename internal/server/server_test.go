@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type fakeJob struct {
 	mu      sync.Mutex
 	status  embedded.Status
-	history embedded.History
+	history local.History
 	// take is called for each requested snapshot.
 	take func(ctx context.Context, what, dir string) (path string, err error)
 }
@@ -63,8 +64,8 @@ func (j *fakeJob) become(state string) {
 	j.status.State = state
 }
 
-func (j *fakeJob) Plan() *graph.Plan         { return plan }
-func (j *fakeJob) History() embedded.History { return j.history }
+func (j *fakeJob) Plan() *graph.Plan      { return plan }
+func (j *fakeJob) History() local.History { return j.history }
 func (j *fakeJob) Checkpoint(ctx context.Context) (int64, error) {
 	_, err := j.take(ctx, "checkpoint", "")
 	return 7, err
@@ -78,7 +79,7 @@ func (j *fakeJob) StopWithSavepoint(ctx context.Context, dir string) (string, er
 func (j *fakeJob) Dispose(ctx context.Context, path string) error {
 	return recovery.Dispose(ctx, location.NewOpener(), path)
 }
-func (j *fakeJob) SavepointWith(ctx context.Context, o embedded.SavepointOptions) (string, error) {
+func (j *fakeJob) SavepointWith(ctx context.Context, o local.SavepointOptions) (string, error) {
 	what := "savepoint"
 	switch {
 	case o.Drain:
@@ -257,14 +258,14 @@ func TestCheckpoints(t *testing.T) {
 	h := newHarness(t)
 	h.want("GET", "/jobs/JOB/checkpoints", "", 200, map[string]any{"counts.total": 0, "latest.completed": nil, "latest.restored": nil, "history": []any{}, "summary.state_size.max": 0})
 	at := func(s int) time.Time { return start.Add(time.Duration(s) * time.Second) }
-	h.job.history = embedded.History{
-		Restored: 1, LastRestored: &embedded.RestoredStatus{ID: 1, Savepoint: true, Path: "/sp/savepoint-pages-1", Time: start}, Completed: 3, Failed: 1,
-		Snapshots: []embedded.SnapshotStatus{
-			{ID: 6, State: embedded.SnapshotInProgress, Triggered: at(59), Subtasks: 5, Acknowledged: 2},
-			{ID: 5, State: embedded.SnapshotFailed, Triggered: at(50), Ended: at(51), Failure: "disk full", Subtasks: 5},
-			{ID: 4, State: embedded.SnapshotCompleted, Triggered: at(40), Ended: at(44), Bytes: 100, Path: "/c/chk-4", Subtasks: 5, Acknowledged: 5},
-			{ID: 3, State: embedded.SnapshotCompleted, Savepoint: true, Triggered: at(30), Ended: at(32), Bytes: 10, Path: "/sp/3", Subtasks: 5, Acknowledged: 5},
-			{ID: 2, State: embedded.SnapshotCompleted, Triggered: at(20), Ended: at(21), Bytes: 40, Path: "/c/chk-2"},
+	h.job.history = local.History{
+		Restored: 1, LastRestored: &local.RestoredStatus{ID: 1, Savepoint: true, Path: "/sp/savepoint-pages-1", Time: start}, Completed: 3, Failed: 1,
+		Snapshots: []local.SnapshotStatus{
+			{ID: 6, State: local.SnapshotInProgress, Triggered: at(59), Subtasks: 5, Acknowledged: 2},
+			{ID: 5, State: local.SnapshotFailed, Triggered: at(50), Ended: at(51), Failure: "disk full", Subtasks: 5},
+			{ID: 4, State: local.SnapshotCompleted, Triggered: at(40), Ended: at(44), Bytes: 100, Path: "/c/chk-4", Subtasks: 5, Acknowledged: 5},
+			{ID: 3, State: local.SnapshotCompleted, Savepoint: true, Triggered: at(30), Ended: at(32), Bytes: 10, Path: "/sp/3", Subtasks: 5, Acknowledged: 5},
+			{ID: 2, State: local.SnapshotCompleted, Triggered: at(20), Ended: at(21), Bytes: 40, Path: "/c/chk-2"},
 		},
 	}
 	h.want("GET", "/jobs/JOB/checkpoints", "", 200, map[string]any{
@@ -454,10 +455,10 @@ func TestR05Cancel(t *testing.T) {
 
 func TestDisposalOfNeededSavepoint(t *testing.T) {
 	h := newHarness(t)
-	h.job.history.LastRestored = &embedded.RestoredStatus{Path: "/sp/savepoint-pages-1", Time: start}
+	h.job.history.LastRestored = &local.RestoredStatus{Path: "/sp/savepoint-pages-1", Time: start}
 	body := `{"savepoint-path":"file:///sp/./savepoint-pages-1/_metadata"}`
 	h.refused("POST", "/savepoint-disposal", body, 409, "has not completed a checkpoint since")
-	h.job.history.Snapshots = []embedded.SnapshotStatus{{ID: 2, State: embedded.SnapshotCompleted, Ended: start.Add(time.Second)}}
+	h.job.history.Snapshots = []local.SnapshotStatus{{ID: 2, State: local.SnapshotCompleted, Ended: start.Add(time.Second)}}
 	trigger := h.want("POST", "/savepoint-disposal", body, 202, nil)["request-id"].(string)
 	if doc := h.end("/savepoint-disposal/" + trigger); !strings.Contains(fmt.Sprint(member(doc, "operation.failure-cause.stack-trace")), "does not exist") {
 		t.Errorf("got %v", doc)

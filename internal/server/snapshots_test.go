@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 func TestDisposalByAnotherName(t *testing.T) {
 	h, dir := newHarness(t), t.TempDir()
 	t.Chdir(dir)
 	expect.Symlink(t, dir, "link")
-	h.job.history.LastRestored = &embedded.RestoredStatus{Path: dir, Time: start}
+	h.job.history.LastRestored = &local.RestoredStatus{Path: dir, Time: start}
 	for _, path := range []string{".", "_metadata", "link/", dir + "/link/_metadata"} {
 		h.refused("POST", "/savepoint-disposal", fmt.Sprintf(`{"savepoint-path":%q}`, path), 409, "is still needed")
 	}
@@ -25,9 +25,9 @@ func TestIncrementalIsNotCalledFull(t *testing.T) {
 	} {
 		h := newHarness(t, change)
 		h.refused("POST", "/jobs/JOB/checkpoints", `{"checkpointType":"FULL"}`, 400, "CONFIGURED or INCREMENTAL")
-		h.job.history.Snapshots = []embedded.SnapshotStatus{
-			{ID: 2, State: embedded.SnapshotCompleted, Savepoint: true, Native: true},
-			{ID: 1, State: embedded.SnapshotCompleted, Bytes: 10, FullBytes: 70},
+		h.job.history.Snapshots = []local.SnapshotStatus{
+			{ID: 2, State: local.SnapshotCompleted, Savepoint: true, Native: true},
+			{ID: 1, State: local.SnapshotCompleted, Bytes: 10, FullBytes: 70},
 		}
 		h.want("GET", "/jobs/JOB/checkpoints", "", 200, map[string]any{
 			"latest.savepoint.savepointFormat": "NATIVE", "summary.state_size.max": 70,

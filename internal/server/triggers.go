@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -21,7 +22,7 @@ func (s *Server) triggerCheckpoint(r *http.Request) (any, error) {
 		return nil, err
 	}
 	configured := "FULL"
-	if s.Checkpoints.Incremental || s.StateBackend == string(embedded.LSM) {
+	if s.Checkpoints.Incremental || s.StateBackend == string(local.LSM) {
 		configured = "INCREMENTAL"
 	}
 	if t := strings.ToUpper(req.CheckpointType); t != "" && t != "CONFIGURED" && t != configured {
@@ -41,7 +42,7 @@ func (s *Server) triggerSavepoint(r *http.Request) (any, error) {
 	if req.CancelJob {
 		return nil, httpErrorf(http.StatusBadRequest, "cancel-job is not supported: use POST /jobs/%s/stop to stop the job with a savepoint and exactly-once output; in Flink's client, use stop instead of cancel -s", s.id)
 	}
-	return s.savepoint(r, req.TargetDirectory, req.FormatType, req.TriggerID, embedded.SavepointOptions{})
+	return s.savepoint(r, req.TargetDirectory, req.FormatType, req.TriggerID, local.SavepointOptions{})
 }
 
 func (s *Server) triggerStop(r *http.Request) (any, error) {
@@ -49,10 +50,10 @@ func (s *Server) triggerStop(r *http.Request) (any, error) {
 	if err := readBody(r, &req); err != nil {
 		return nil, err
 	}
-	return s.savepoint(r, req.TargetDirectory, req.FormatType, req.TriggerID, embedded.SavepointOptions{Stop: true, Drain: req.Drain})
+	return s.savepoint(r, req.TargetDirectory, req.FormatType, req.TriggerID, local.SavepointOptions{Stop: true, Drain: req.Drain})
 }
 
-func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embedded.SavepointOptions) (any, error) {
+func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o local.SavepointOptions) (any, error) {
 	switch strings.ToUpper(format) {
 	case "", rest.Canonical:
 	case rest.Native:
@@ -90,7 +91,7 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 	})
 }
 
-func (s *Server) take(ctx context.Context, o embedded.SavepointOptions) (path string, err error) {
+func (s *Server) take(ctx context.Context, o local.SavepointOptions) (path string, err error) {
 	switch {
 	case o.Native:
 		return s.Job.SavepointWith(ctx, o)
@@ -200,7 +201,7 @@ func (s *Server) needs(path string) bool {
 		return false
 	}
 	for _, sn := range h.Snapshots {
-		if sn.State == embedded.SnapshotCompleted && !sn.Savepoint && sn.Ended.After(h.LastRestored.Time) {
+		if sn.State == local.SnapshotCompleted && !sn.Savepoint && sn.Ended.After(h.LastRestored.Time) {
 			return false
 		}
 	}

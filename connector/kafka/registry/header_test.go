@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -103,7 +103,7 @@ func TestMessagesUseAndDropSchemaIDs(t *testing.T) {
 	keys := newAvro[order](t, s.client(), Subject("out-key"))
 	values := newAvro[order](t, s.client(), Subject("out-value"))
 	to := kafka.Brokers(b.servers...)
-	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
 		in := stream.From(j, "in", kafka.MessageSource("in", keys, values, to, kafka.Until(kafka.Latest())))
 		stream.To(in, "out", kafka.MessageSink("out", keys, values, to))
 	})

@@ -21,10 +21,10 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -112,11 +112,11 @@ func (b *broker) copyJob(ctx context.Context, r *Registry, restart checkpoint.Re
 	return b.newJob(r, restart, opts...).Run(ctx)
 }
 
-func (b *broker) newJob(r *Registry, restart checkpoint.Restart, opts ...kafka.SourceOption) *embedded.Job {
+func (b *broker) newJob(r *Registry, restart checkpoint.Restart, opts ...kafka.SourceOption) *local.Job {
 	b.Helper()
 	values := newAvro[payment](b.T, r, Subject("out-value"))
 	to := kafka.Brokers(b.servers...)
-	return jobtest.Job(b.T, embedded.Options{
+	return jobtest.Job(b.T, local.Options{
 		Parallelism: 2,
 		Checkpoint:  checkpoint.Options{Dir: "memory:", Interval: 10 * time.Millisecond},
 		Restart:     restart,

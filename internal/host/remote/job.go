@@ -20,7 +20,7 @@ import (
 )
 
 // Job is a job with its options. Every process builds it from the same program and options. Fields
-// without a comment are as in embedded.Options, with the same defaults.
+// without a comment are as in local.Options, with the same defaults.
 type Job struct {
 	Graph *graph.Graph
 	// Parallelism serves only Check. The host chooses the parallelism of each vertex.
@@ -40,7 +40,7 @@ type Job struct {
 	Logger                *slog.Logger
 }
 
-// Restore is the user's request for the start of the job. Its fields are as in embedded.Options.
+// Restore is the user's request for the start of the job. Its fields are as in local.Options.
 type Restore struct {
 	Path                                        string
 	Claim, AllowNonRestoredState, Rewind, Fresh bool

@@ -11,12 +11,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 const savepointURL = "save://bucket/savepoint-weir"
@@ -153,17 +153,17 @@ func TestRefusedSavepointLeavesTheJobRunning(t *testing.T) {
 }
 
 // startEmbedded runs the job in the embedded runner.
-func (f *fixture) startEmbedded() (*embedded.Job, *execution) {
+func (f *fixture) startEmbedded() (*local.Job, *execution) {
 	f.Helper()
 	j := f.job
-	o := embedded.Options{Parallelism: j.Parallelism, Checkpoint: j.Checkpoint, RestorePath: j.Restore.Path, Schemes: j.Schemes, Logger: j.Logger}
+	o := local.Options{Parallelism: j.Parallelism, Checkpoint: j.Checkpoint, RestorePath: j.Restore.Path, Schemes: j.Schemes, Logger: j.Logger}
 	o.MaxParallelism = j.MaxParallelism
 	if j.LSM {
-		o.StateBackend = embedded.LSM
+		o.StateBackend = local.LSM
 		o.LSMDir = j.LSMDir
 		o.LSMMemory = j.LSMMemory
 	}
-	job, err := embedded.New(j.Graph, o)
+	job, err := local.New(j.Graph, o)
 	f.must(err)
 	return job, f.background(job.Run)
 }

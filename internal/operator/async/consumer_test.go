@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -60,7 +60,7 @@ func (h *hooks) want(t *testing.T, accepted int64) {
 func TestOneFailingKeyHoldsUpNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &hooks{down: true}
-		o := embedded.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
+		o := local.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
 		r := start(t, o, func(j *stream.Job) {
 			byCustomer := stream.KeyBy(inOrder(j, events), func(event int64) int64 { return event % customers })
 			called := stream.KeyedAsyncMap(byCustomer, "call", h.call,

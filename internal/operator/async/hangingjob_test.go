@@ -20,9 +20,9 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -38,7 +38,7 @@ func TestHangingKeyStaysBelowTheLimit(t *testing.T) {
 	run := func(t *testing.T, parallelism int, opts ...stream.Option) (r *running, delivered, dead int) {
 		s, out, deadLetters := downFor(hangs, 0, 2, 4, 6, 8), collect.New[int64](), collect.New[failure]()
 		opts = append(opts, stream.AsyncRetryLater(time.Second, 200), stream.AsyncTimeout(400*ms), toFailed)
-		r = start(t, embedded.Options{Parallelism: parallelism}, func(j *stream.Job) {
+		r = start(t, local.Options{Parallelism: parallelism}, func(j *stream.Job) {
 			byCustomer := stream.KeyBy(paced(j, 50), func(v int64) string { return []string{"hangs", "answers"}[v%2] })
 			results := stream.KeyedAsyncMap(byCustomer, "lookup", s.call, opts...)
 			stream.To(results, "out", out)
@@ -109,7 +109,7 @@ func TestScheduledRunCallsForEachRecordAfterAFinalTimeout(t *testing.T) {
 func TestLogNamesTheKeyThatHasWaitedLongest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := downFor(fails, 3, 5, 7)
-		r := start(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+		r := start(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
 			customer := func(v int64) string { return fmt.Sprint("customer-", lastDigit(v)) }
 			results := stream.KeyedAsyncMap(stream.KeyBy(paced(j, 10), customer), "lookup", s.call, forAnHour, failExpired)
 			stream.To(results, "out", connector.Discard[int64]())
@@ -159,7 +159,7 @@ func TestSlowCallsAreNotDiagnosedAsAHotKey(t *testing.T) {
 				return v, nil
 			}
 			registry := prometheus.NewRegistry()
-			start(t, embedded.Options{Parallelism: 4, Registerer: registry}, func(j *stream.Job) {
+			start(t, local.Options{Parallelism: 4, Registerer: registry}, func(j *stream.Job) {
 				mostlyZero := func(v int64) int64 { return map[bool]int64{true: v}[lastDigit(v) == 0] }
 				skewed := stream.KeyBy(paced(j, 100), mostlyZero)
 				results := stream.KeyedAsyncMap(skewed, "lookup", call, longTimeout, stream.AsyncLimit(5))

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -76,7 +77,7 @@ var longTimeout = stream.AsyncTimeout(24 * time.Hour)
 
 // running is a job that runs until the test ends.
 type running struct {
-	*embedded.Job
+	*local.Job
 	t      *testing.T
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -86,7 +87,7 @@ type running struct {
 	log strings.Builder
 }
 
-func start(t *testing.T, o embedded.Options, build func(*stream.Job)) *running {
+func start(t *testing.T, o local.Options, build func(*stream.Job)) *running {
 	t.Helper()
 	r := &running{t: t, done: make(chan struct{})}
 	if o.Checkpoint.Dir == "" {
@@ -95,7 +96,7 @@ func start(t *testing.T, o embedded.Options, build func(*stream.Job)) *running {
 	if o.Restart == nil {
 		o.Restart = checkpoint.None{}
 	}
-	o.StateBackend, o.Logger = embedded.Heap, slog.New(slog.NewTextHandler(r, nil))
+	o.StateBackend, o.Logger = local.Heap, slog.New(slog.NewTextHandler(r, nil))
 	r.Job = jobtest.Job(t, o, build)
 	ctx, cancel := context.WithCancel(t.Context())
 	r.cancel = cancel
@@ -187,7 +188,7 @@ var shapes = map[string]func(j *stream.Job, n int64) stream.Stream[int64]{
 func TestCheckpointsPassAFullQueueWithoutGrowingIt(t *testing.T) {
 	for name, shape := range shapes {
 		virtual(t, name, func(t *testing.T) {
-			r := start(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+			r := start(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 				stream.To(stream.AsyncMap(shape(j, 1e12), "lookup", until(nil), stream.AsyncLimit(5), longTimeout), "out", collect.New[int64]())
 			})
 			var read []int64
@@ -212,7 +213,7 @@ func TestSourcesResumeAfterABarrierHasPassedAFullQueue(t *testing.T) {
 	for name, shape := range shapes {
 		virtual(t, name, func(t *testing.T) {
 			release, out := make(chan struct{}), collect.NewExactlyOnce[int64]()
-			r := start(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+			r := start(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 				stream.To(stream.AsyncMap(shape(j, 5000), "lookup", until(release), stream.AsyncLimit(5), longTimeout), "out", out)
 			})
 			r.checkpoint()
@@ -240,7 +241,7 @@ func TestBarrierDoesNotDrawAllTimersIntoTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 40_000
 		release, out := make(chan struct{}), collect.NewExactlyOnce[int64]()
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			fired := stream.Process(stream.KeyBy(numbers(j, keys), func(v int64) int64 { return v }), "alarm",
 				func(r *state.Registry) alarm { return alarm{state.EventTimers(r)} })
 			stream.To(stream.AsyncMap(fired, "lookup", until(release), longTimeout), "out", out)
@@ -268,7 +269,7 @@ func TestStopsDoNotWaitForCalls(t *testing.T) {
 						stream.To(stream.SideOutput(s, failed), "failures", failures)
 					}
 				}
-				o := embedded.Options{Parallelism: 2, RuntimeMode: mode, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+				o := local.Options{Parallelism: 2, RuntimeMode: mode, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 				r := start(t, o, job(func(ctx context.Context, v int64) (int64, error) {
 					if v%100 == 99 {
 						return until(nil)(ctx, v)
@@ -297,7 +298,7 @@ func TestStopsDoNotWaitForCalls(t *testing.T) {
 func TestDrainWaitsForTheOutcomes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := collect.NewExactlyOnce[int64]()
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			s := stream.AsyncMap(numbers(j, 1e12), "lookup", until(nil), stream.AsyncLimit(10), stream.AsyncFailuresTo(failed))
 			stream.To(s, "out", collect.New[int64]())
 			stream.To(stream.Map(stream.SideOutput(s, failed), func(f failure) int64 { return f.Record }), "failures", out)
@@ -315,7 +316,7 @@ func TestDrainWaitsForTheOutcomes(t *testing.T) {
 func TestCheckpointsPassWhileTheEndOfTheInputWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release, out := make(chan struct{}), collect.NewExactlyOnce[int64]()
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			stream.To(stream.AsyncMap(numbers(j, 3), "lookup", until(release), longTimeout), "out", out)
 		})
 		elapse(t, time.Minute)
@@ -329,7 +330,7 @@ func TestCheckpointsPassWhileTheEndOfTheInputWaits(t *testing.T) {
 func TestCallsThatIgnoreTheirContextAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release, failures := make(chan struct{}), collect.New[failure]()
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			s := stream.AsyncMap(numbers(j, 1e12), "lookup", func(_ context.Context, v int64) (int64, error) { <-release; return v, nil },
 				stream.AsyncLimit(3), stream.AsyncFailuresTo(failed))
 			stream.To(s, "out", collect.New[int64]())
@@ -355,7 +356,7 @@ func TestCallsThatIgnoreTheirContextAreReported(t *testing.T) {
 func TestRetriesAreLoggedAndAnOutageIsAProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var up atomic.Bool
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			stream.To(stream.AsyncMap(numbers(j, 3), "lookup", func(_ context.Context, v int64) (int64, error) {
 				if up.Load() {
 					return v, nil
@@ -380,7 +381,7 @@ func TestWaitingForCallsIsBusyTimeAndReachesTheRate(t *testing.T) {
 	for name, opt := range map[string]stream.Option{"ordered": stream.Named("lookup"), "unordered": stream.AsyncUnordered()} {
 		virtual(t, name, func(t *testing.T) {
 			out := collect.New[int64]()
-			r := start(t, embedded.Options{Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: 200 * ms}}, func(j *stream.Job) {
+			r := start(t, local.Options{Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: 200 * ms}}, func(j *stream.Job) {
 				stream.To(stream.AsyncMap(numbers(j, 1e12), "lookup", takes(50*ms), stream.AsyncLimit(1000), opt), "out", out)
 			})
 			elapse(t, time.Second)
@@ -396,7 +397,7 @@ func TestWaitingForCallsIsBusyTimeAndReachesTheRate(t *testing.T) {
 func TestBackPressureCausesNoTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := collect.New[int64]()
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			s := stream.AsyncMap(numbers(j, 300), "lookup", takes(10*ms), stream.AsyncTimeout(20*ms))
 			stream.To(stream.Filter(s, func(int64) bool { return backoff.Sleep(t.Context(), 200*ms) }), "out", out)
 		})
@@ -410,7 +411,7 @@ func TestBackPressureCausesNoTimeouts(t *testing.T) {
 func TestIdlenessIsHeldBackLikeAWatermark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release, never := make(chan struct{}), jobtest.NewGate()
-		r := start(t, embedded.Options{}, func(j *stream.Job) {
+		r := start(t, local.Options{}, func(j *stream.Job) {
 			quiet := jobtest.Splits(j, "quiet", time.Second, []jobtest.Item[int64]{jobtest.R[int64](1, 10), jobtest.WM[int64](20), jobtest.Hold[int64](never)})
 			ahead := jobtest.Script(j, "ahead", jobtest.WM[int64](1000), jobtest.Hold[int64](never))
 			stream.To(stream.Union(stream.AsyncMap(quiet, "lookup", until(release), longTimeout), ahead), "out", collect.New[int64]())
@@ -427,7 +428,7 @@ func TestRegionRestartOpensTheGateOfItsSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release, out := make(chan struct{}), collect.New[int64]()
 		var crashed atomic.Bool
-		r := start(t, embedded.Options{Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 1, Delay: time.Second}}, func(j *stream.Job) {
+		r := start(t, local.Options{Parallelism: 2, Restart: checkpoint.FixedDelay{Attempts: 1, Delay: time.Second}}, func(j *stream.Job) {
 			stream.To(stream.AsyncMap(numbers(j, 3000), "lookup", func(ctx context.Context, v int64) (int64, error) {
 				if _, err := until(release)(ctx, v); err != nil || v == 0 && !crashed.Swap(true) {
 					return 0, errPermanent
@@ -464,7 +465,7 @@ func TestGoldenSnapshot(t *testing.T) {
 			}
 		}
 		copied := golden.Copy(t, "testdata/queue1", func() string {
-			r := start(t, embedded.Options{}, job(until(nil)))
+			r := start(t, local.Options{}, job(until(nil)))
 			path, err := r.StopWithSavepoint(t.Context(), t.TempDir())
 			if err := errors.Join(err, r.wait()); err != nil {
 				t.Fatal(err)
@@ -485,7 +486,7 @@ func TestGoldenSnapshot(t *testing.T) {
 			}
 			equal(t, name, []string{fmt.Sprint(values)}, want)
 		}
-		r := start(t, embedded.Options{Parallelism: 2, RestorePath: copied, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}, job(takes(ms)))
+		r := start(t, local.Options{Parallelism: 2, RestorePath: copied, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}, job(takes(ms)))
 		elapse(t, time.Second)
 		equal(t, "watermark", []int64{r.operator("out").Watermark}, 15)
 		gate.Open()

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -47,7 +48,7 @@ func TestAllKeysFailingCausesBackPressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const total, maxWaiting, limit = 100_000, 500, 20
 		s, out := downForAll(fails), collect.NewExactlyOnce[int64]()
-		r := start(t, embedded.Options{}, calling(s, total, itself, out,
+		r := start(t, local.Options{}, calling(s, total, itself, out,
 			stream.AsyncRetryLater(time.Hour, maxWaiting), stream.AsyncLimit(limit), everySecond))
 		var read []int64
 		for range 5 {
@@ -74,7 +75,7 @@ func TestEndOfTheInputWaitsForWaitingRecordsAndAStopKeepsThem(t *testing.T) {
 	for _, mode := range []stream.RuntimeMode{stream.Streaming, stream.Batch} {
 		virtual(t, fmt.Sprint(mode), func(t *testing.T) {
 			s, out := downFor(fails, 0, 1, 2, 3), collect.NewExactlyOnce[int64]()
-			o := embedded.Options{Parallelism: 2, RuntimeMode: mode, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
+			o := local.Options{Parallelism: 2, RuntimeMode: mode, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
 			job := calling(s, 100, lastDigit, out, forAnHour)
 			wantGauges := func(r *running, age time.Duration) {
 				t.Helper()
@@ -108,7 +109,7 @@ func TestDrainWaitsForWaitingRecordsWithinTheStopTimeout(t *testing.T) {
 	for _, maxWaiting := range []int{50, 1_000_000} {
 		virtual(t, fmt.Sprint(maxWaiting), func(t *testing.T) {
 			s, out, in := downFor(fails, 1), collect.NewExactlyOnce[int64](), streamtest.NewSource[int64](t)
-			o := embedded.Options{StopTimeout: time.Minute, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
+			o := local.Options{StopTimeout: time.Minute, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
 			job := func(j *stream.Job) {
 				results := stream.KeyedAsyncMap(byLastDigit(in.Stream(j, "in")), "lookup", s.call, stream.AsyncRetryLater(time.Hour, maxWaiting))
 				stream.To(results, "out", out)
@@ -138,7 +139,7 @@ func TestIncrementalCheckpointsWriteTheChangesOfAHotKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const backlog = 30_000
 		s, out, in := downForAll(fails), collect.NewExactlyOnce[int64](), streamtest.NewSource[int64](t)
-		o := embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true}}
+		o := local.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true}}
 		job := func(j *stream.Job) {
 			oneKey := stream.KeyBy(in.Stream(j, "in"), func(int64) int64 { return 0 })
 			stream.To(stream.KeyedAsyncMap(oneKey, "lookup", s.call, forAnHour), "out", out)
@@ -243,7 +244,7 @@ func TestStoredWaitingRecordsOpen(t *testing.T) {
 				stream.AsyncRetryLater(century, 1000), longTimeout), "out", out)
 		}
 	}
-	take := func(o embedded.Options) string {
+	take := func(o local.Options) string {
 		retried, calls := make(chan struct{}), 0
 		s := &service{broken: func(v int64) function {
 			calls++
@@ -254,7 +255,7 @@ func TestStoredWaitingRecordsOpen(t *testing.T) {
 		}}
 		return goldenjob.Stop(t, o, retried, job(s, jobtest.NewGate(), collect.New[int64]()))
 	}
-	goldenjob.Restores(t, "testdata/waiting1", take, func(t *testing.T, o embedded.Options) {
+	goldenjob.Restores(t, "testdata/waiting1", take, func(t *testing.T, o local.Options) {
 		synctest.Test(t, func(t *testing.T) { // Its clock begins long before the stored timers.
 			elapse(t, century/2)
 			gate, out := jobtest.NewGate(), collect.New[int64]()

@@ -13,9 +13,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -110,7 +110,7 @@ func TestRestoreWarnsOnlyIfRecordsCanBeOvertaken(t *testing.T) {
 					stream.To(stream.AsyncMap(c.upstream(numbers(j, 40)), "lookup", f, c.opts...), "out", out)
 				}
 			}
-			r := start(t, embedded.Options{Parallelism: 4}, job(until(nil)))
+			r := start(t, local.Options{Parallelism: 4}, job(until(nil)))
 			path, err := r.StopWithSavepoint(t.Context(), t.TempDir())
 			if err := errors.Join(err, r.wait()); err != nil {
 				t.Fatal(err)
@@ -124,8 +124,8 @@ func TestRestoreWarnsOnlyIfRecordsCanBeOvertaken(t *testing.T) {
 	}
 }
 
-func restoring(t *testing.T, path string, parallelism int) embedded.Options {
-	return embedded.Options{Parallelism: parallelism, RestorePath: path, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+func restoring(t *testing.T, path string, parallelism int) local.Options {
+	return local.Options{Parallelism: parallelism, RestorePath: path, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 }
 
 func TestKeyedFormRestoresAReleasedSnapshot(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -51,7 +51,7 @@ func TestRestorePassesOnTheHeldWatermark(t *testing.T) {
 						func(_ window.Span, n int64) int64 { return n }), "out", out)
 				}
 			}
-			o := embedded.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 2 * time.Second}}
+			o := local.Options{Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 2 * time.Second}}
 			r := start(t, o, job(until(nil)))
 			elapse(t, 3*time.Second)
 			r.Suspend()

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -59,7 +59,7 @@ type joinOutcome struct {
 func observeJoin(t *testing.T, build func(*stream.Job) stream.Stream[int64]) (out joinOutcome) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		o := embedded.Options{Parallelism: 2, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Hour}}
+		o := local.Options{Parallelism: 2, StateBackend: local.Heap, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Hour}}
 		job := jobtest.Job(t, o, func(j *stream.Job) { stream.To(build(j), "out", connector.Discard[int64]()) })
 		recorder := observe.NewRecorder(time.Now)
 		ctx, cancel := context.WithCancel(observe.NewContext(t.Context(), recorder))

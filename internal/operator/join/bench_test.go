@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/nexmark"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -29,7 +29,7 @@ func BenchmarkAuctionsWithBids(b *testing.B) {
 	source := datagen.Source(int64(b.N), func(i int64) int64 { return i })
 	b.ReportAllocs()
 	b.ResetTimer()
-	jobtest.Run(b, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+	jobtest.Run(b, local.Options{Parallelism: 1}, func(j *stream.Job) {
 		in := stream.From(j, "events", source, watermark.Bounded(4*time.Second, func(i int64) time.Time { return time.UnixMilli(i / 10) }))
 		auctions := stream.FlatMap(in, func(i int64, emit func(nexmark.Auction)) {
 			if e := &events[i%period]; e.Kind == nexmark.AuctionEvent {

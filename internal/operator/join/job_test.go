@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
@@ -42,7 +42,7 @@ func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) 
 
 func stopAtTheGate(t *testing.T) string {
 	gate := jobtest.NewGate()
-	return jobtest.StopAtGate(t, embedded.Options{Parallelism: 1, MaxParallelism: 2}, gate, goldenJob(collect.New[string](), gate))
+	return jobtest.StopAtGate(t, local.Options{Parallelism: 1, MaxParallelism: 2}, gate, goldenJob(collect.New[string](), gate))
 }
 
 func TestGoldenSnapshot(t *testing.T) {
@@ -53,7 +53,7 @@ func TestGoldenSnapshot(t *testing.T) {
 
 	out, gate := collect.New[string](), jobtest.NewGate()
 	gate.Open()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: copied}, goldenJob(out, gate))
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: copied}, goldenJob(out, gate))
 	want := []string{
 		"a20+v20", "b20+v20", "a2+v1", // interval
 		"a12+v11", "a20+v20", "b20+v20", "a2+v1", // temporal

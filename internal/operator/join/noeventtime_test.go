@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -38,7 +38,7 @@ func (stamper) Process(ctx *stream.Ctx[stream.NoKey, string], s string) error {
 
 // tableJob is a left latest join whose second stream uses NoEventTime. It runs in virtual time.
 type tableJob struct {
-	*embedded.Job
+	*local.Job
 	t     *testing.T
 	a, b  *streamtest.Source[rec]
 	first []watermark.Strategy[rec]
@@ -57,7 +57,7 @@ func startTableJob(t *testing.T, first ...watermark.Strategy[rec]) *tableJob {
 }
 
 func (j *tableJob) run() {
-	o := embedded.Options{Parallelism: 1, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: j.dir, Interval: time.Hour}}
+	o := local.Options{Parallelism: 1, StateBackend: local.Heap, Checkpoint: checkpoint.Options{Dir: j.dir, Interval: time.Hour}}
 	job := jobtest.Job(j.t, o, func(job *stream.Job) {
 		c := connect(j.a.Stream(job, "a", j.first...), j.b.Stream(job, "b", watermark.NoEventTime[rec]()))
 		results := latest(true, time.Hour, stream.WaitForValue(time.Minute))(c)
@@ -180,9 +180,9 @@ func TestAWaitingRecordIsNotLateAfterRescaling(t *testing.T) {
 				dir := t.TempDir()
 				done := make(chan error, 1)
 				started := jobtest.NewGate() // If a ended before b has started, the join would never reach 5000.
-				run := func(parallelism int) *embedded.Job {
-					o := embedded.Options{
-						Parallelism: parallelism, StateBackend: embedded.Heap,
+				run := func(parallelism int) *local.Job {
+					o := local.Options{
+						Parallelism: parallelism, StateBackend: local.Heap,
 						Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour, Mode: mode},
 					}
 					job := jobtest.Job(t, o, func(j *stream.Job) {

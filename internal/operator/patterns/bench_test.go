@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -28,7 +28,7 @@ func BenchmarkMatch(b *testing.B) {
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
-			jobtest.Run(b, embedded.Options{}, func(job *stream.Job) {
+			jobtest.Run(b, local.Options{}, func(job *stream.Job) {
 				job.WatermarkInterval(time.Millisecond)
 				in := stream.From(job, "in", datagen.FromSlice(events), watermark.Bounded(time.Minute, func(e event) time.Time { return at(int64(e.Value)) }))
 				stream.Print(stream.Filter(patterntest.Matched(in, p), func(string) bool { return false }), "out")

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
@@ -38,12 +38,12 @@ func goldenJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) 
 func goldenSnapshot(t *testing.T) string {
 	return golden.Copy(t, "testdata/golden/v1", func() string {
 		gate := jobtest.NewGate()
-		return jobtest.StopAtGate(t, embedded.Options{}, gate, goldenJob(gate, collect.New[string]()))
+		return jobtest.StopAtGate(t, local.Options{}, gate, goldenJob(gate, collect.New[string]()))
 	})
 }
 
 func TestGoldenSnapshotRestores(t *testing.T) {
-	for _, o := range []embedded.Options{{StateBackend: embedded.Heap}, {StateBackend: embedded.LSM, LSMDir: t.TempDir()}} {
+	for _, o := range []local.Options{{StateBackend: local.Heap}, {StateBackend: local.LSM, LSMDir: t.TempDir()}} {
 		o.RestorePath, o.Checkpoint.Dir = goldenSnapshot(t), t.TempDir()
 		gate, out := jobtest.NewGate(), collect.New[string]()
 		gate.Open()
@@ -99,7 +99,7 @@ func burstJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) {
 func TestGoldenSnapshotWithGroupsRestores(t *testing.T) {
 	path := golden.Copy(t, "testdata/golden/v2", func() string {
 		gate := jobtest.NewGate()
-		return jobtest.StopAtGate(t, embedded.Options{}, gate, burstJob(gate, collect.New[string]()))
+		return jobtest.StopAtGate(t, local.Options{}, gate, burstJob(gate, collect.New[string]()))
 	})
 	s, err := savepoint.Open(t.Context(), path)
 	if err != nil {
@@ -117,7 +117,7 @@ func TestGoldenSnapshotWithGroupsRestores(t *testing.T) {
 			t.Errorf("the state %q is empty", name)
 		}
 	}
-	for _, o := range []embedded.Options{{StateBackend: embedded.Heap}, {StateBackend: embedded.LSM, LSMDir: t.TempDir()}} {
+	for _, o := range []local.Options{{StateBackend: local.Heap}, {StateBackend: local.LSM, LSMDir: t.TempDir()}} {
 		o.RestorePath, o.Checkpoint.Dir = path, t.TempDir()
 		gate, out := jobtest.NewGate(), collect.New[string]()
 		gate.Open()

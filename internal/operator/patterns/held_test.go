@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -51,7 +51,7 @@ func TestHeldMatchesSurviveACheckpointDuringTheFinalAdvance(t *testing.T) {
 			stream.To(stream.AggregateAll(slow, "count", window.Tumbling(time.Second), agg.Count[string](),
 				func(_ window.Span, n int64) int64 { return n }), "out", out)
 		}
-		o := embedded.Options{Parallelism: 1, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+		o := local.Options{Parallelism: 1, StateBackend: local.Heap, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 		job, done := jobtest.Job(t, o, build), make(chan error)
 		ctx, crash := context.WithCancel(t.Context())
 		go func() { done <- job.Run(ctx) }()

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -64,7 +64,7 @@ func TestMatchingContinuesAfterShedding(t *testing.T) {
 
 func TestSheddingIsCountedAndLogged(t *testing.T) {
 	var log bytes.Buffer
-	j := jobtest.Run(t, embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
+	j := jobtest.Run(t, local.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
 		in := jobtest.Script(j, "in", jobtest.R(event{Key: 7}, 1), jobtest.R(event{Key: 7}, 2))
 		stream.To(patterntest.Matched(in, aThenB, stream.MaxPartialMatches(1), stream.ShedTo(shedTag)), "out", connector.Discard[string]())
 	})

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -49,7 +49,7 @@ func TestProcessingTimersOfATriggerFireOnceInBatchMode(t *testing.T) {
 		{window.Session(5 * ms), window.Purging(every), []string{"k[1,7)[1 2]", "k[15,20)[3]"}},
 	} {
 		out := collect.New[string]()
-		err := jobtest.Job(t, embedded.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
+		err := jobtest.Job(t, local.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
 			in := jobtest.Script(j, "in", jobtest.R(rec{Key: "k", ID: 1}, 1), jobtest.R(rec{Key: "k", ID: 2}, 2), jobtest.R(rec{Key: "k", ID: 3}, 15))
 			stream.To(windowtest.AggregateFixed(in, "windows", c.w, stream.Trigger(c.trigger)), "out", out)
 		}).Run(t.Context())

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -89,10 +89,10 @@ func TestGoldenSessionsAndProcessingTimeWindows(t *testing.T) {
 	})
 	want := []string{"a[0,3153600000000)[1]", "b[0,3153600000000)[2 3]", "b[10,70)[2 3]"}
 	want = slices.Sorted(slices.Values(slices.Repeat(want, 2)))
-	for _, backend := range []embedded.Backend{embedded.Heap, embedded.LSM} {
+	for _, backend := range []local.Backend{local.Heap, local.LSM} {
 		out, gate := collect.New[string](), jobtest.NewGate()
 		gate.Open()
-		jobtest.Run(t, embedded.Options{Parallelism: 2, StateBackend: backend, RestorePath: path}, job(out, gate))
+		jobtest.Run(t, local.Options{Parallelism: 2, StateBackend: backend, RestorePath: path}, job(out, gate))
 		if got := slices.Sorted(slices.Values(out.Values())); !slices.Equal(got, want) {
 			t.Errorf("%v: got %q, want %q", backend, got, want)
 		}

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -53,7 +53,7 @@ func TestANewSourceFiresExactlyTheWindowsOfItsRecords(t *testing.T) {
 			out, gate := collect.New[string](), jobtest.NewGate()
 			path := saveAtGate(t, gate, scriptedJob(op, c.w, c.lateness, out, "old", append(slices.Clone(c.old), jobtest.Hold[rec](gate))...))
 			out = collect.New[string]()
-			jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
+			jobtest.Run(t, local.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
 				scriptedJob(op, c.w, c.lateness, out, "new", recordAt(3, c.at)))
 			if got := strings.Join(out.Values(), " "); got != c.want {
 				t.Errorf("%s: got %s, want %s", c.name, got, c.want)
@@ -74,12 +74,12 @@ func TestGoldenSnapshotWithMarks(t *testing.T) {
 		}
 	}
 	path := golden.Copy(t, "testdata/golden/marks1", func() string {
-		o, gate := embedded.Options{AllowNonRestoredState: true}, jobtest.NewGate()
+		o, gate := local.Options{AllowNonRestoredState: true}, jobtest.NewGate()
 		o.RestorePath = saveAtGate(t, gate, job("old", recordAt(1, 5), recordAt(2, 35), jobtest.WM[rec](40), jobtest.Hold[rec](gate)))
 		gate = jobtest.NewGate()
 		return continueToGate(t, o, gate, job("new", recordAt(3, 6), jobtest.Hold[rec](gate)))
 	})
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path, AllowNonRestoredState: true}, job("third"))
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: path, AllowNonRestoredState: true}, job("third"))
 	want := []string{"k[-10,10)[1 3]", "k[-10,10)[1 3]", "k[0,20)[1 3]", "k[0,20)[1 3]", "k[30,50)[2]", "k[30,50)[2]"}
 	if got := slices.Sorted(slices.Values(out.Values())); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -227,7 +227,7 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 	m := &loweredModel{windows: map[keyedSpan]*loweredWindow{}, all: map[keyedSpan][]int64{}, expired: none}
 	var sessions sessionCheck
 	var items script
-	options := embedded.Options{AllowNonRestoredState: true, MaxParallelism: 2}
+	options := local.Options{AllowNonRestoredState: true, MaxParallelism: 2}
 	source := ""
 	at := int64(0)
 	id := int64(0)
@@ -258,7 +258,7 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 				m.advance(wm)
 			}
 		}
-		options.Parallelism, options.StateBackend = 1+r.IntN(2), []embedded.Backend{embedded.Heap, embedded.Heap, embedded.LSM}[r.IntN(3)]
+		options.Parallelism, options.StateBackend = 1+r.IntN(2), []local.Backend{local.Heap, local.Heap, local.LSM}[r.IntN(3)]
 		t.Logf("run %d: %s of %v, %s, lateness %d, %v", run, o.Name, w, source, m.lateness, options.StateBackend)
 		out := collect.New[string]()
 		if run == runs-1 {
@@ -284,7 +284,7 @@ func TestLoweredWatermarkReopensTheWindowsOfACompactedRow(t *testing.T) {
 		out, gate := collect.New[string](), jobtest.NewGate()
 		path := saveAtGate(t, gate, scriptedJob(op, w, 0, out, "old", recordAt(1, 5), recordAt(2, 25), jobtest.WM[rec](30), jobtest.Hold[rec](gate)))
 		out = collect.New[string]()
-		jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
+		jobtest.Run(t, local.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
 			scriptedJob(op, w, 0, out, "new", recordAt(3, 26), recordAt(4, 6)))
 		if got, want := strings.Join(out.Values(), " "), "k[0,10)[4] k[0,20)[4] k[0,30)[1 2 3 4] k[0,40)[1 2 3 4]"; got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -40,7 +40,7 @@ func (lateMarker) Process(ctx *stream.Ctx[stream.NoKey, string], s string) error
 // untimedJob has windows over a source without event time, and optionally a source with event time.
 // It runs in virtual time.
 type untimedJob struct {
-	*embedded.Job
+	*local.Job
 	t              *testing.T
 	untimed, timed *streamtest.Source[rec]
 	w              window.Assigner
@@ -51,7 +51,7 @@ type untimedJob struct {
 }
 
 func (j *untimedJob) run() {
-	o := embedded.Options{Parallelism: 1, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: j.dir, Interval: time.Hour}}
+	o := local.Options{Parallelism: 1, StateBackend: local.Heap, Checkpoint: checkpoint.Options{Dir: j.dir, Interval: time.Hour}}
 	job := jobtest.Job(j.t, o, func(job *stream.Job) {
 		in := j.untimed.Stream(job, "untimed", watermark.NoEventTime[rec]())
 		if j.timed != nil {
@@ -186,7 +186,7 @@ func TestTheWatermarkBeforeAHeldFinalOneIsSentAfterARestore(t *testing.T) {
 		// The final watermark of the untimed source must arrive first, or event time would never be 100.
 		gate := jobtest.NewGate()
 		for _, parallelism := range []int{1, 1, 2} {
-			o := embedded.Options{Parallelism: parallelism, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}}
+			o := local.Options{Parallelism: parallelism, StateBackend: local.Heap, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}}
 			job := jobtest.Job(t, o, func(j *stream.Job) {
 				in := stream.Union(untimed.Stream(j, "untimed", watermark.NoEventTime[rec]()), jobtest.Script(j, "timed", jobtest.Hold[rec](gate), jobtest.WM[rec](100)))
 				stream.To(windowtest.AggregateFixed(in, "windows", window.Count(5)), "out", collect.New[string]())

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -188,7 +188,7 @@ func TestANewSourceRepeatsNoEmptyWindow(t *testing.T) {
 			w, out, gate := window.Tumbling(10*ms), collect.New[string](), jobtest.NewGate()
 			old := script{recordAt(1, 5), recordAt(2, 25), jobtest.WM[rec](40), jobtest.Hold[rec](gate)}
 			path := saveAtGate(t, gate, scriptedJob(op, w, lateness, collect.New[string](), "old", old...))
-			jobtest.Run(t, embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
+			jobtest.Run(t, local.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true},
 				scriptedJob(op, w, lateness, out, "new", recordAt(3, 6)))
 			if got := strings.Join(out.Values(), " "); got != want {
 				t.Errorf("lateness %v: got %s, want %s", lateness, got, want)
@@ -200,7 +200,7 @@ func TestANewSourceRepeatsNoEmptyWindow(t *testing.T) {
 func TestEmptyWindowsInBatchMode(t *testing.T) {
 	for _, opt := range []stream.Option{stream.AllowedLateness(0), everySecond} {
 		out := collect.New[string]()
-		jobtest.Run(t, embedded.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
 			in := jobtest.Script(j, "in", recordAt(2, 95), recordAt(1, 5))
 			stream.To(labeled[0](in, "windows", window.Tumbling(10*ms), stream.EmitEmptyWindows(ms), opt), "out", out)
 		})

@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -31,7 +31,7 @@ var closingWindows = []struct {
 
 // drainAtGate is saveAtGate with a drain.
 func drainAtGate(t *testing.T, gate *jobtest.Gate, build func(*stream.Job)) string {
-	o := embedded.Options{MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
+	o := local.Options{MaxParallelism: 2, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
 	job, done := jobtest.Job(t, o, build), make(chan error, 1)
 	go func() { done <- job.Run(t.Context()) }()
 	<-gate.Reached()
@@ -53,7 +53,7 @@ func TestClosedWindowFiresAgainOnlyAfterADrainAndWithAWarning(t *testing.T) {
 							stream.To(op(jobtest.Script(j, source, items...), "windows", c.w, append(opts, c.opts...)...), "out", out)
 						}
 					}
-					o, gate := embedded.Options{AllowNonRestoredState: true}, jobtest.NewGate()
+					o, gate := local.Options{AllowNonRestoredState: true}, jobtest.NewGate()
 					old := job("old", nil, recordAt(1, 0), jobtest.WM[rec](15), jobtest.Hold[rec](gate))
 					if drained {
 						o.RestorePath = drainAtGate(t, gate, old)

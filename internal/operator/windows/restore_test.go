@@ -12,10 +12,10 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -134,7 +134,7 @@ func TestProcessingTimeWindowsFireInBatchMode(t *testing.T) {
 	w := window.Sliding(3*time.Hour, time.Hour, window.ProcessingTime())
 	for _, opts := range [][]stream.Option{nil, {stream.Trigger(window.EarlyProcessingTime(ms))}} {
 		out := collect.New[string]()
-		jobtest.Run(t, embedded.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
 			stream.To(windowtest.AggregateFixed(stream.FromSlice(j, "in", []rec{{ID: 1}, {ID: 2}}), "windows", w, opts...), "out", out)
 		})
 		if got := out.Values(); len(got) != 3 {
@@ -164,11 +164,11 @@ func stopAtGate(t *testing.T) string {
 
 // saveAtGate runs a job until its source reaches the gate, and stops it with a savepoint.
 func saveAtGate(t *testing.T, gate *jobtest.Gate, build func(*stream.Job)) string {
-	return continueToGate(t, embedded.Options{}, gate, build)
+	return continueToGate(t, local.Options{}, gate, build)
 }
 
 // continueToGate is saveAtGate with options, such as a snapshot to restore.
-func continueToGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(*stream.Job)) string {
+func continueToGate(t *testing.T, o local.Options, gate *jobtest.Gate, build func(*stream.Job)) string {
 	o.MaxParallelism = 2
 	return jobtest.StopAtGate(t, o, gate, build)
 }
@@ -181,7 +181,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		expectEntries(t, path)
 		out, gate := collect.New[string](), jobtest.NewGate()
 		gate.Open()
-		jobtest.Run(t, embedded.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenJob(out, gate))
+		jobtest.Run(t, local.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenJob(out, gate))
 		if got := slices.Sorted(slices.Values(out.Values())); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", mode, got, want)
 		}
@@ -228,7 +228,7 @@ func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
 			}
 			for _, lateness := range []time.Duration{time.Second, 0} {
 				out, gate = collect.New[string](), jobtest.NewGate()
-				o := embedded.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true}
+				o := local.Options{Parallelism: 1, RestorePath: path, AllowNonRestoredState: true}
 				o.RestorePath = continueToGate(t, o, gate,
 					job("new", lateness, out, record("a", 3), record("b", 4), jobtest.WM[rec](10), jobtest.Hold[rec](gate)))
 				got := slices.Sorted(slices.Values(out.Values()))
@@ -261,12 +261,12 @@ func TestARecordReopensAFiredWindowBehindARestoredWatermark(t *testing.T) {
 					stream.To(op(jobtest.Backfill(j, source, items...), "windows", w, stream.AllowedLateness(lateness)), "out", out)
 				}
 			}
-			o, gate := embedded.Options{Parallelism: 1, AllowNonRestoredState: true}, jobtest.NewGate()
+			o, gate := local.Options{Parallelism: 1, AllowNonRestoredState: true}, jobtest.NewGate()
 			o.RestorePath = saveAtGate(t, gate, job("old", time.Second, record("a", 1), record("b", 2), jobtest.WM[rec](20), jobtest.Hold[rec](gate)))
 			gate = jobtest.NewGate()
 			o.RestorePath = continueToGate(t, o, gate, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate)))
 			gate.Open()
-			for _, o.StateBackend = range []embedded.Backend{embedded.Heap, embedded.LSM} {
+			for _, o.StateBackend = range []local.Backend{local.Heap, local.LSM} {
 				jobtest.Run(t, o, job("new", 0, jobtest.WM[rec](1), jobtest.Hold[rec](gate), record("a", 3), record("b", 4)))
 				for _, want := range []string{"[1 3]", "[2 4]"} {
 					if got := out.Values(); !strings.Contains(strings.Join(got, ""), want) {

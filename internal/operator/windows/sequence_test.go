@@ -11,10 +11,10 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -65,8 +65,8 @@ func TestGoldenMergedRuns(t *testing.T) {
 			stream.To(applySeq(jobtest.Script(j, "in", items...), "sessions", window.Session(10*ms)), "out", out)
 		}
 	}
-	backends := []embedded.Options{{}, {StateBackend: embedded.LSM, LSMMemory: 1, LSMDir: t.TempDir()}}
-	save := func(o embedded.Options) string {
+	backends := []local.Options{{}, {StateBackend: local.LSM, LSMMemory: 1, LSMDir: t.TempDir()}}
+	save := func(o local.Options) string {
 		gate := jobtest.NewGate()
 		return continueToGate(t, o, gate, job(gate))
 	}
@@ -96,7 +96,7 @@ func TestSequenceThatCannotBeReadFailsTheJob(t *testing.T) {
 	var kept iter.Seq[rec]
 	for want, c := range map[string]codec.Codec[rec]{"unreadable": unreadable{codec.JSON[rec]()}, "after its function has returned": codec.JSON[rec]()} {
 		kept = nil
-		j := jobtest.Job(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+		j := jobtest.Job(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
 			in := stream.KeyBy(jobtest.Script(j, "in", recordAt(1, 0), recordAt(2, 5000)), windowtest.KeyOf)
 			stream.To(stream.ApplySeq(in, "w", window.Tumbling(time.Second), func(_ string, _ window.Span, records iter.Seq[rec], emit func(int)) error {
 				if kept == nil {

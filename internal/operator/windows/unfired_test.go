@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -57,7 +57,7 @@ func TestUnfiredRecordsAreLoggedAsSkipped(t *testing.T) {
 		{window.Count(3), nil, "EmitPartialAtEnd"},
 	} {
 		var log bytes.Buffer
-		j := jobtest.Run(t, embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
+		j := jobtest.Run(t, local.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
 			in := jobtest.Script(j, "in", jobtest.R(rec{Key: "k", ID: 1}, 1), jobtest.R(rec{Key: "k", ID: 2}, 2))
 			stream.To(windowtest.AggregateFixed(in, "windows", c.w, c.opts...), "out", connector.Discard[string]())
 		})

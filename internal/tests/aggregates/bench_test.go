@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -34,7 +34,7 @@ func BenchmarkOperators(b *testing.B) {
 				in[i] = bid{keys[r.IntN(len(keys))], r.Int64N(1e6), "a note that is too long to be stored inline", int64(i)}
 			}
 			b.ResetTimer()
-			jobtest.Run(b, embedded.Options{}, func(j *stream.Job) {
+			jobtest.Run(b, local.Options{}, func(j *stream.Job) {
 				stream.To(stream.Filter(pipeline(stream.FromSlice(j, "in", in)), func(bid) bool { return false }), "out", collect.New[bid]())
 			})
 		})

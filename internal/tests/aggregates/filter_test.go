@@ -13,9 +13,9 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -189,10 +189,10 @@ func TestGoldenVariance(t *testing.T) {
 	out, gate := collect.New[bid](), jobtest.NewGate()
 	path := golden.Copy(t, "testdata/golden/variance1", func() string {
 		build := job(collect.New[bid](), gate, agg.VariancePop(bid.reading))
-		return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2}, gate, build)
+		return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2}, gate, build)
 	})
 	gate.Open()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path}, job(out, gate, agg.StdDev(bid.reading)))
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: path}, job(out, gate, agg.StdDev(bid.reading)))
 	wantSame(t, out.Values(), bid{Key: "a", Note: "1"})
 }
 

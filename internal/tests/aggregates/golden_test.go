@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
@@ -37,7 +37,7 @@ func goldenJob(out *collect.Sink[bid], gate *jobtest.Gate) func(*stream.Job) {
 // stopInBatchMode returns a savepoint in which all running results are pending.
 func stopInBatchMode(t *testing.T) string {
 	gate := jobtest.NewGate()
-	return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2, RuntimeMode: stream.Batch}, gate, goldenJob(collect.New[bid](), gate))
+	return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2, RuntimeMode: stream.Batch}, gate, goldenJob(collect.New[bid](), gate))
 }
 
 func TestGoldenSnapshot(t *testing.T) {
@@ -54,7 +54,7 @@ func TestGoldenSnapshot(t *testing.T) {
 func wantFinalResults(t *testing.T, path string, mode stream.RuntimeMode) {
 	out, gate := collect.New[bid](), jobtest.NewGate()
 	gate.Open()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenJob(out, gate))
+	jobtest.Run(t, local.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenJob(out, gate))
 	want := []bid{
 		a7, statsNote("a", stats{3, 6, []bid{a7}}), topNote("a", []bid{a7, a6}),
 		b1, statsNote("b", stats{1, 1, []bid{b1}}), topNote("b", []bid{b1}),
@@ -109,7 +109,7 @@ func TestGoldenSnapshotInAChangedJob(t *testing.T) {
 	note := func(key string, c changed) bid { return bid{Key: key, Note: fmt.Sprint(c)} }
 	out, gate := collect.New[bid](), jobtest.NewGate()
 	gate.Open()
-	o := embedded.Options{RuntimeMode: stream.Batch, RestorePath: golden.Copy(t, "testdata/golden/batch1", nil), AllowNonRestoredState: true}
+	o := local.Options{RuntimeMode: stream.Batch, RestorePath: golden.Copy(t, "testdata/golden/batch1", nil), AllowNonRestoredState: true}
 	jobtest.Run(t, o, func(j *stream.Job) {
 		in := goldenInput(j, gate)
 		stream.To(stream.Union(stream.RunningAggregate(byKey(in), "summary", fields, note), top(in, 1), inEventTime(in, 150*time.Millisecond)), "out", out)

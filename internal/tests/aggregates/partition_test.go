@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -87,7 +87,7 @@ func TestInvalidPartitionFailsTheJob(t *testing.T) {
 	} {
 		h := streamtest.New(t, func(in bids) bids { return consume(stream.PartitionBy(in, partition)) }, streamtest.Parallelism(2))
 		expect.Error(t, h.Try(func() { h.Push(bid{}) }), "partition_test.go:", want)
-		j := jobtest.Job(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+		j := jobtest.Job(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 			stream.To(stream.PartitionBy(consume(stream.FromSlice(j, "in", []bid{{}})), partition), "out", collect.New[bid]())
 		})
 		expect.Error(t, j.Run(t.Context()), "partition_test.go:", want)

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/funcsink"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/testhost"
@@ -172,7 +173,7 @@ func runOnTestHost(t *testing.T, savepoint string, build func(*stream.Job)) {
 
 // operatorsAtGate runs a job to its end, and returns the status of its operators after the records
 // before the gate. A job that has ended reports no operators.
-func operatorsAtGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(*stream.Job)) []embedded.OperatorStatus {
+func operatorsAtGate(t *testing.T, o local.Options, gate *jobtest.Gate, build func(*stream.Job)) []embedded.OperatorStatus {
 	t.Helper()
 	o.Checkpoint.Dir = checkpoint.Memory
 	job, done := jobtest.Job(t, o, build), make(chan error, 1)
@@ -206,7 +207,7 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 				w.add(in)
 				addTwins(w, in, "filtered", agg.Filter(agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)), rare))
 			}
-			path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 1 + r.IntN(3)}, gate, build)
+			path := jobtest.StopAtGate(t, local.Options{Parallelism: 1 + r.IntN(3)}, gate, build)
 			gate.Open()
 			defer w.wantSameOutput(t)
 			if seed%9 == 0 { // These windows are tumbling, so they merge only partial aggregates.
@@ -217,7 +218,7 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 				}
 				return
 			}
-			o := embedded.Options{Parallelism: 1 + r.IntN(3), RestorePath: path, CheckWire: r.IntN(2) == 0}
+			o := local.Options{Parallelism: 1 + r.IntN(3), RestorePath: path, CheckWire: r.IntN(2) == 0}
 			end := jobtest.NewGate()
 			items = append(items, jobtest.Hold[bid](end))
 			for _, op := range operatorsAtGate(t, o, end, build) {
@@ -247,7 +248,7 @@ func TestRecordsOfAFormerlyIdleProducerAreLate(t *testing.T) {
 	}}
 	record := jobtest.R(bid{Key: "a", Price: 1}, 0)
 	quiet := append([]jobtest.Item[bid]{jobtest.Hold[bid](fired)}, slices.Repeat([]jobtest.Item[bid]{record}, n)...)
-	jobtest.Run(t, embedded.Options{Parallelism: 1, WatermarkInterval: time.Millisecond}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{Parallelism: 1, WatermarkInterval: time.Millisecond}, func(j *stream.Job) {
 		busy := jobtest.Script(j, "busy", record, jobtest.WM[bid](5000), jobtest.Hold[bid](arrived))
 		w.add(stream.Union(busy, jobtest.Splits(j, "quiet", time.Millisecond, quiet)))
 	})
@@ -260,7 +261,7 @@ func TestFailureBeforeTheShuffleNamesTheAggregate(t *testing.T) {
 		math.MaxInt64: {`operator "sum"`, "key a", "does not fit"},
 	} {
 		items := append(slices.Repeat([]jobtest.Item[bid]{jobtest.R(bid{Key: "a", Price: 1}, 0)}, 6000), jobtest.R(bid{Key: "a", Price: price}, 7))
-		err := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
+		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
 			sums := stream.Aggregate(byKey(jobtest.Script(j, "in", items...)), "sum", window.Tumbling(time.Second), agg.Sum(checkedPrice),
 				func(string, window.Span, int64) bid { return bid{} })
 			stream.To(sums, "out", funcsink.New(func(context.Context, []bid) error { return errors.New("unexpected result") }))

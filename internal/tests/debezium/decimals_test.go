@@ -15,12 +15,12 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -128,7 +128,7 @@ func TestCheckNamesTheDecimalFormOfTheGoldenSavepoints(t *testing.T) {
 	g, err := j.Build()
 	expect.NoError(t, err)
 	for _, path := range []string{stored, "testdata/95935b5f"} {
-		found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path})
+		found, err := local.CheckRestore(t.Context(), g, local.Options{RestorePath: path})
 		expect.NoError(t, err)
 		if len(found.Refusals) > 0 || !strings.Contains(strings.Join(found.Notes, "\n"), "(Yen), the field gets base64") {
 			t.Errorf("the check has found %+v", found)

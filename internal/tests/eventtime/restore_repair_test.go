@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -139,7 +139,7 @@ func TestRestoredWatermarkOnTheTestHost(t *testing.T) {
 		in := jobtest.Script(j, "in", jobtest.R[int64](100, 0), jobtest.Hold[int64](reached), jobtest.R[int64](probe, 0))
 		return observed(stream.Filter(stream.AssignEventTime(in, "time", punctual), isProbe))
 	}
-	path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 1}, reached, func(j *stream.Job) { stream.To(build(j), "out", collect.New[int64]()) })
+	path := jobtest.StopAtGate(t, local.Options{Parallelism: 1}, reached, func(j *stream.Job) { stream.To(build(j), "out", collect.New[int64]()) })
 	reached.Open()
 	if got := runOnTestHost(t, path, build); len(got) != 1 || got[0] != 100_000 {
 		t.Errorf("the probe sees the watermark %v, want 100000", got)

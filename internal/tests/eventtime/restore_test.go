@@ -18,10 +18,10 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -244,7 +244,7 @@ func TestGoldenWatermarks(t *testing.T) {
 		return seconds(jobtest.Splits(j, "in", 0, ahead, behind))
 	}
 	path := golden.Copy(t, "testdata/v1", func() string {
-		return jobtest.StopAtGate(t, embedded.Options{Parallelism: 1}, never, func(j *stream.Job) { stream.To(build(j), "out", f.out) })
+		return jobtest.StopAtGate(t, local.Options{Parallelism: 1}, never, func(j *stream.Job) { stream.To(build(j), "out", f.out) })
 	})
 	paused.Open()
 	f.start(2, build, runner.WithRestore(path))

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -137,7 +137,7 @@ func TestMigrationBetweenBytesAndAnEncodedAccumulator(t *testing.T) {
 		"{Cents:5000 Unit:EUR}":                    {asBytes(), asStruct(), asStruct(toStruct)},
 		fmt.Sprint(binary.AppendVarint(nil, 5000)): {asStruct(), asBytes(), asBytes(toBytes)},
 	} {
-		restore := embedded.Options{RestorePath: stop(t, "", c.old)}
+		restore := local.Options{RestorePath: stop(t, "", c.old)}
 		if err := (&run{t: t}).finish(restore, c.unmigrated); err == nil || !strings.Contains(err.Error(), "MigrateAccumulator") {
 			t.Errorf("got %v, want a refusal that names the migration", err)
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -83,11 +83,11 @@ func (r *run) build(gate *jobtest.Gate, declare func(*run)) func(*stream.Job) {
 // stop returns a savepoint between the two records. from is a snapshot to restore, or empty.
 func stop(t *testing.T, from string, declare func(*run)) string {
 	gate := jobtest.NewGate()
-	return jobtest.StopAtGate(t, embedded.Options{Parallelism: 1, MaxParallelism: 2, RestorePath: from}, gate, (&run{t: t}).build(gate, declare))
+	return jobtest.StopAtGate(t, local.Options{Parallelism: 1, MaxParallelism: 2, RestorePath: from}, gate, (&run{t: t}).build(gate, declare))
 }
 
 // finish runs a job to its end.
-func (r *run) finish(o embedded.Options, declare func(*run)) error {
+func (r *run) finish(o local.Options, declare func(*run)) error {
 	gate := jobtest.NewGate()
 	gate.Open()
 	o.Parallelism, o.Restart, o.Logger = 1, checkpoint.None{}, slog.New(slog.NewTextHandler(&r.log, nil))

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -21,7 +21,7 @@ const unchecked = "the type cannot be checked"
 func restoreNested[T comparable](t *testing.T, path string) (log string) {
 	t.Helper()
 	r := &run{t: t, restored: true}
-	if err := r.finish(embedded.Options{RestorePath: path}, nested[T]()); err != nil || r.seen != 9 {
+	if err := r.finish(local.Options{RestorePath: path}, nested[T]()); err != nil || r.seen != 9 {
 		t.Fatalf("the job showed the record %d times, want 9; error: %v", r.seen, err)
 	}
 	return r.log.String()
@@ -37,7 +37,7 @@ func TestGoldenAccumulatorsWithoutSchema(t *testing.T) {
 		t.Errorf("want no warning:\n%s", log)
 	}
 	for _, onlyRunning := range []bool{false, true} {
-		err := (&run{t: t, onlyRunning: onlyRunning}).finish(embedded.Options{RestorePath: path, AllowNonRestoredState: onlyRunning}, nested[added]())
+		err := (&run{t: t, onlyRunning: onlyRunning}).finish(local.Options{RestorePath: path, AllowNonRestoredState: onlyRunning}, nested[added]())
 		if err == nil || !strings.Contains(err.Error(), "restore with the old declaration") {
 			t.Errorf("got %v, want a refusal of the longer type", err)
 		}
@@ -60,7 +60,7 @@ func chained[T record](r *run) { discard(stream.From(r.job, "op", hybrid.New(new
 func requireWarnings(t *testing.T, path string, declare func(*run), seen, warnings int) {
 	t.Helper()
 	r := &run{t: t, restored: true}
-	err := r.finish(embedded.Options{RestorePath: path}, declare)
+	err := r.finish(local.Options{RestorePath: path}, declare)
 	if err != nil || r.seen != seen || strings.Count(r.log.String(), "cannot be checked") != warnings {
 		t.Errorf("the job showed the record %d times, want %d and %d warnings; error: %v\n%s", r.seen, seen, warnings, err, &r.log)
 	}
@@ -109,7 +109,7 @@ func TestGoldenMembersAndEventTime(t *testing.T) {
 		`field Tip is new; results are complete from the event time 1970-01-01T01:00:00Z"`: asJSON[added],
 	} {
 		r := &run{t: t, restored: true}
-		if err := r.finish(embedded.Options{RestorePath: path}, declare); err != nil || r.seen != 1 || !strings.Contains(r.log.String(), want) {
+		if err := r.finish(local.Options{RestorePath: path}, declare); err != nil || r.seen != 1 || !strings.Contains(r.log.String(), want) {
 			t.Errorf("the job showed the record %d times, want 1 and %q; error: %v\n%s", r.seen, want, err, &r.log)
 		}
 	}

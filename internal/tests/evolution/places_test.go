@@ -18,9 +18,9 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -123,11 +123,11 @@ func TestReplacedFieldInAWriteAheadLogIsMigrated(t *testing.T) {
 }
 
 // store runs the job and returns the options that resume it.
-func (p place) store(t *testing.T) embedded.Options {
+func (p place) store(t *testing.T) local.Options {
 	if !p.uncommitted {
-		return embedded.Options{RestorePath: stop(t, "", p.declare)}
+		return local.Options{RestorePath: stop(t, "", p.declare)}
 	}
-	o := embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
+	o := local.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
 	if err := (&run{t: t}).finish(o, p.declare); !errors.Is(err, errCommit) {
 		t.Fatalf("got %v, want %v", err, errCommit)
 	}

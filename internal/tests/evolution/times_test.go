@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -117,7 +117,7 @@ func (f *timeStates) Process(_ *stream.Ctx[time.Time, int], at time.Time) error 
 func expectAll(t *testing.T, savepoint string, zone *time.Location) {
 	t.Helper()
 	shown, r := shownTimes{}, &run{t: t, restored: true}
-	expect.NoError(t, r.finish(embedded.Options{RestorePath: savepoint}, shown.declare))
+	expect.NoError(t, r.finish(local.Options{RestorePath: savepoint}, shown.declare))
 	if len(shown) != 14 {
 		t.Errorf("only %d places have shown a time: %v", len(shown), shown)
 	}

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -207,9 +207,9 @@ func (m *meter) stop() time.Duration {
 }
 
 func runJob(t *testing.T, s setup, build pipeline, o order, n int64) time.Duration {
-	options := embedded.Options{Parallelism: 1, MaxParallelism: 1, StateBackend: embedded.Heap, Logger: slog.New(slog.DiscardHandler)}
+	options := local.Options{Parallelism: 1, MaxParallelism: 1, StateBackend: local.Heap, Logger: slog.New(slog.DiscardHandler)}
 	if s.memory > 0 {
-		options.StateBackend, options.LSMMemory, options.LSMDir = embedded.LSM, s.memory, t.TempDir()
+		options.StateBackend, options.LSMMemory, options.LSMDir = local.LSM, s.memory, t.TempDir()
 	}
 	options.RuntimeMode = stream.Streaming
 	if o == batch {

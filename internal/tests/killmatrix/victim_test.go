@@ -17,8 +17,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage/file"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/storage/s3"
 	"github.com/weirstream/weir/stream"
@@ -120,7 +120,7 @@ func (v *victim) main(args []string) int {
 
 var errCanceled = errors.New("cancelled by a signal")
 
-func (v *victim) make() (*embedded.Job, error) {
+func (v *victim) make() (*local.Job, error) {
 	s := stream.NewJob("killmatrix")
 	if !v.send {
 		v.build(s)
@@ -131,17 +131,17 @@ func (v *victim) make() (*embedded.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := embedded.Options{
+	o := local.Options{
 		Parallelism: v.parallelism,
 		RestorePath: v.restore,
 		Checkpoint:  checkpoint.Options{Interval: v.interval, Dir: v.dir, SavepointDir: v.dir + "-savepoints"},
 		Restart:     checkpoint.FixedDelay{Attempts: checkpoint.Unlimited, Delay: 100 * time.Millisecond},
 		Logger:      slog.New(slog.NewTextHandler(os.Stderr, nil)).With("pid", os.Getpid()),
-		OnEvent: func(e embedded.Event) {
+		OnEvent: func(e local.Event) {
 			switch e.Kind {
-			case embedded.Started, embedded.Failed, embedded.StandingBy:
+			case local.Started, local.Failed, local.StandingBy:
 				fmt.Fprintln(os.Stdout, e.Kind)
-			case embedded.CheckpointCompleted:
+			case local.CheckpointCompleted:
 				fmt.Fprintln(os.Stdout, "completed", runtime.NumGoroutine())
 			}
 		},
@@ -149,7 +149,7 @@ func (v *victim) make() (*embedded.Job, error) {
 	g.LocalCopyDir, o.Checkpoint.Incremental = v.localCopy, v.localCopy != ""
 	if v.local != "" {
 		// Few key groups, so that most keys are on disk.
-		o.StateBackend = embedded.LSM
+		o.StateBackend = local.LSM
 		o.LSMDir = v.local
 		o.LSMMemory = 1000
 		o.MaxParallelism = 4
@@ -160,11 +160,11 @@ func (v *victim) make() (*embedded.Job, error) {
 	if v.shared {
 		o.Storage = file.New(v.dir)
 	}
-	return embedded.New(g, o)
+	return local.New(g, o)
 }
 
 // listen handles the control signals until ctx ends.
-func (v *victim) listen(ctx context.Context, j *embedded.Job, cancel context.CancelCauseFunc) {
+func (v *victim) listen(ctx context.Context, j *local.Job, cancel context.CancelCauseFunc) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, suspendSignal, cancelSignal, failSignal, savepointSignal, stopSignal)
 	take := func(what func(context.Context, string) (string, error)) {

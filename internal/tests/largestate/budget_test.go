@@ -18,8 +18,8 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -36,7 +36,7 @@ var (
 type life struct {
 	Shape               string
 	Keys, Records, Size int64
-	Backend             embedded.Backend
+	Backend             local.Backend
 	Budget              int64
 	Parallelism         int
 	Dir, Restore        string
@@ -61,9 +61,9 @@ func (l life) run(t *testing.T) {
 		items = append(items, jobtest.R(n, n/100))
 	}
 	items = append(items, jobtest.Hold[int64](gate), jobtest.R[int64](-1, l.Records/100))
-	o := embedded.Options{StateBackend: l.Backend, Parallelism: l.Parallelism, RestorePath: l.Restore, Restart: checkpoint.None{},
+	o := local.Options{StateBackend: l.Backend, Parallelism: l.Parallelism, RestorePath: l.Restore, Restart: checkpoint.None{},
 		Checkpoint: checkpoint.Options{Dir: l.Dir, Interval: 5 * time.Second}, Logger: slog.New(slog.DiscardHandler)}
-	if l.Backend == embedded.LSM {
+	if l.Backend == local.LSM {
 		o.LSMMemory, o.LSMDir = l.Budget, filepath.Join(l.Dir, "local")
 	}
 	j := jobtest.Job(t, o, func(j *stream.Job) {
@@ -110,7 +110,7 @@ func (l life) within(t *testing.T, limit int64) {
 	check(t, err)
 	cmd, began := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "^TestBudgetHolds$", "-life", string(text)), time.Now()
 	cmd.Env = append(os.Environ(), "GOGC=", "GOMAXPROCS=2")
-	if l.Backend == embedded.Heap {
+	if l.Backend == local.Heap {
 		// Without a budget, the test looks only for copies. Garbage would add up to 80 MiB, depending on
 		// whether the job runs long enough to get a memory.Ballast.
 		cmd.Env = append(cmd.Env, "GOGC=25")
@@ -144,7 +144,7 @@ func TestBudgetHolds(t *testing.T) {
 			break
 		}
 		t.Run(fmt.Sprint(l.Shape, "-", l.Keys), func(t *testing.T) {
-			l.Records, l.Size, l.Backend, l.Budget, l.Dir = records, size, embedded.LSM, *budgetMiB*mib, t.TempDir()
+			l.Records, l.Size, l.Backend, l.Budget, l.Dir = records, size, local.LSM, *budgetMiB*mib, t.TempDir()
 			limit := 2*l.Budget + 128*mib
 			l.Parallelism, l.End = 3, "kill"
 			l.within(t, limit)
@@ -162,7 +162,7 @@ func TestBudgetHolds(t *testing.T) {
 func TestLargeKeyInMemoryIsStreamed(t *testing.T) {
 	const size = 130 * mib
 	for _, shape := range []string{"map", "join"} {
-		l := life{Shape: shape, Keys: 1, Records: size / 900, Size: 900, Backend: embedded.Heap, Parallelism: 1, Dir: t.TempDir()}
+		l := life{Shape: shape, Keys: 1, Records: size / 900, Size: 900, Backend: local.Heap, Parallelism: 1, Dir: t.TempDir()}
 		for _, l.End = range []string{"kill", "query"} {
 			l.within(t, size*5/4+128*mib)
 		}
@@ -174,7 +174,7 @@ func TestBudgetHoldsWithManySubtasks(t *testing.T) {
 	if !*allShapes {
 		t.Skip("this test needs -all")
 	}
-	l := life{Shape: "list", Keys: 500, Records: 600_000, Size: 1000, Backend: embedded.LSM, Budget: 256 * mib, Parallelism: 32, Dir: t.TempDir()}
+	l := life{Shape: "list", Keys: 500, Records: 600_000, Size: 1000, Backend: local.LSM, Budget: 256 * mib, Parallelism: 32, Dir: t.TempDir()}
 	for _, l.End = range []string{"savepoint", "query"} {
 		l.within(t, 2*l.Budget+128*mib)
 	}

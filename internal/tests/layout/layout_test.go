@@ -187,7 +187,7 @@ var heavy = map[string][]string{
 	"github.com/zeebo/xxh3":               {"internal/state/keygroup", "agg"},
 	"github.com/klauspost/compress":       {"internal/state/snapshot", "connector/internal/segmentlog", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
-	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
+	"github.com/prometheus/client_golang": {"internal/host/local", "runner"},
 	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/encoding/messagejson", "internal/encoding/protoshape", "internal/gotype/typewalk", "internal/server/sampling", "internal/control/setaside", "internal/testutil/prototest", "internal/testutil/prototest/trippb"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/testutil/prototest"},
 	"github.com/jackc":                    {"connector/postgres", "connector/postgres/internal/catalog", "connector/postgres/internal/client", "connector/postgres/internal/column", "connector/postgres/internal/logical"},

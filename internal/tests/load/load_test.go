@@ -21,9 +21,9 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -215,7 +215,7 @@ func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
 	gate := jobtest.NewGate()
 	out := collect.New[int]()
 	done := make(chan error)
-	job := jobtest.Job(t, embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
 		stream.To(join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate)), "out", out)
 	})
 	go func() { done <- job.Run(t.Context()) }()

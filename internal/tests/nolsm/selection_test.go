@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -69,7 +69,7 @@ func TestServiceIsRefused(t *testing.T) {
 	printNumbers(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
-	_, err = embedded.New(g, embedded.Options{StateBackend: embedded.LSM, Checkpoint: checkpoint.Options{Dir: dir}})
+	_, err = local.New(g, local.Options{StateBackend: local.LSM, Checkpoint: checkpoint.Options{Dir: dir}})
 	expect.Error(t, err, tag)
 	wantEmpty(t, dir)
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -212,7 +212,7 @@ func TestJ07AsyncCallsInARunningJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const records, limit = 10_000, 200
 		s := newService(t)
-		jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+		jobtest.Run(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 			in := stream.From(j, "numbers", datagen.Source(records, func(i int64) int64 { return i }))
 			stream.To(s.pipeline(in, asyncOptions(limit, true), func(int64, int64) {}), "out", collect.New[int64]())
 		})

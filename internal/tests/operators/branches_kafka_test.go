@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -23,7 +23,7 @@ func TestFunctionBesideAKafkaSinkNeedsNoCopy(t *testing.T) {
 	broker.CreateTopic("public", 1)
 	originals := []*ticket{{0, map[string]int{}}, {1, map[string]int{}}}
 	var copies atomic.Int64
-	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
 		in := stream.FromSlice(j, "tickets", originals)
 		annotated := stream.Map(in, func(v *ticket) int {
 			if !slices.Contains(originals, v) {

@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/patterntest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -65,8 +65,8 @@ func runWithACrash(t *testing.T, backend stream.StateBackend, items []jobtest.It
 	items = slices.Insert(items, len(items)*2/3, jobtest.Hold[rec](atCrash))
 	out := collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) { stream.To(pipeline(jobtest.Script(j, "in", items...)), "out", out) }
-	options := embedded.Options{
-		Parallelism: 2, MaxParallelism: 8, StateBackend: embedded.Backend(backend), LSMDir: t.TempDir(), Restart: checkpoint.None{},
+	options := local.Options{
+		Parallelism: 2, MaxParallelism: 8, StateBackend: local.Backend(backend), LSMDir: t.TempDir(), Restart: checkpoint.None{},
 		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, MinPause: time.Hour},
 	}
 

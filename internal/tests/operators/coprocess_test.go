@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -140,7 +140,7 @@ func TestCoProcessOfTwoSourcesSurvivesCrashes(t *testing.T) {
 }
 
 func TestCoProcessErrorNamesOperatorAndKey(t *testing.T) {
-	job := jobtest.Job(t, embedded.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
 		stream.Print(balances(j, nil, []rec{{Key: "anna", N: -1, At: 5}}), "out")
 	})
 	expect.Error(t, job.Run(t.Context()), `operator "balance"`, "key anna: negative payment")

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -58,11 +58,11 @@ func TestTableEditsAgainstModel(t *testing.T) {
 	forSeeds(t, 8, func(t *testing.T, seed uint64) {
 		want := tabletest.Rows{}
 		edits := randomEdits(rand.New(rand.NewPCG(seed, 0)), want, 0, 3000)
-		sink, options := collect.New[upsert](), embedded.Options{Parallelism: 1 + int(seed%3), CheckWire: seed%2 == 0}
+		sink, options := collect.New[upsert](), local.Options{Parallelism: 1 + int(seed%3), CheckWire: seed%2 == 0}
 		if seed == 6 {
 			options.RuntimeMode = stream.Batch
 		} else if seed == 7 {
-			options.StateBackend, options.LSMDir = embedded.LSM, t.TempDir()
+			options.StateBackend, options.LSMDir = local.LSM, t.TempDir()
 		}
 		jobtest.Run(t, options, func(j *stream.Job) { table.To(table.FromEdits(stream.FromSlice(j, "in", edits), "rows"), "out", sink) })
 		tabletest.ExpectRows(t, sink.Values(), want)

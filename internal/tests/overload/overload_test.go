@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -37,7 +37,7 @@ func simulate(t *testing.T, name string, test func(*testing.T)) {
 func elapse(t *testing.T, d time.Duration) { backoff.Sleep(t.Context(), d) }
 
 type running struct {
-	*embedded.Job
+	*local.Job
 	t    *testing.T
 	done chan struct{}
 	err  error
@@ -46,8 +46,8 @@ type running struct {
 // start runs a job with a checkpoint every second, until the test ends.
 func start(t *testing.T, parallelism int, build func(*stream.Job)) *running {
 	r := &running{t: t, done: make(chan struct{})}
-	r.Job = jobtest.Job(t, embedded.Options{
-		Parallelism: parallelism, StateBackend: embedded.Heap, Restart: checkpoint.None{}, Logger: slog.New(slog.DiscardHandler),
+	r.Job = jobtest.Job(t, local.Options{
+		Parallelism: parallelism, StateBackend: local.Heap, Restart: checkpoint.None{}, Logger: slog.New(slog.DiscardHandler),
 		Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Second},
 	}, build)
 	go func() {

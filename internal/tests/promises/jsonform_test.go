@@ -16,12 +16,12 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -74,7 +74,7 @@ func TestGoldenJSONForm(t *testing.T) {
 	})
 	j := stream.NewJob("test")
 	scripted(processing(updating(remember)), nil, jobtest.NewGate(), collect.New[string]())(j)
-	c := must(embedded.CheckRestore(t.Context(), must(j.Build()), embedded.Options{RestorePath: path}))
+	c := must(local.CheckRestore(t.Context(), must(j.Build()), local.Options{RestorePath: path}))
 	wantParts(t, strings.Join(c.Notes, "\n"), `operator "process" stores state "value" as JSON, which drops the hidden field Account.Alerts`, "state.json-form=exact")
 	if len(c.Refusals) > 0 || slices.ContainsFunc(c.Notes, change.FailsStrictCheck) {
 		t.Errorf("a strict check fails: %+v", c)

@@ -24,11 +24,11 @@ import (
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/tests/upgrade/shapes"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -90,15 +90,15 @@ func counting(gate *jobtest.Gate) func(*stream.Job) {
 
 func TestEachPartOfANewerSnapshotIsRefusedAsSuch(t *testing.T) {
 	gate := jobtest.NewGate()
-	original := jobtest.StopAtGate(t, embedded.Options{Parallelism: 1}, gate, counting(gate))
+	original := jobtest.StopAtGate(t, local.Options{Parallelism: 1}, gate, counting(gate))
 	gate.Open()
-	restoring := func(t *testing.T, change func(storedSnapshot)) embedded.Options {
+	restoring := func(t *testing.T, change func(storedSnapshot)) local.Options {
 		dir := t.TempDir()
 		expect.ErrorIs(t, os.CopyFS(dir, os.DirFS(original)), nil)
 		s := ofNextRelease(t, dir)
 		change(s)
 		s.store()
-		return embedded.Options{Parallelism: 1, RestorePath: dir, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}, Restart: checkpoint.None{}}
+		return local.Options{Parallelism: 1, RestorePath: dir, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}, Restart: checkpoint.None{}}
 	}
 	t.Run("nothing new", func(t *testing.T) { jobtest.Run(t, restoring(t, func(storedSnapshot) {}), counting(gate)) })
 	for name, change := range map[string]func(storedSnapshot){
@@ -131,10 +131,10 @@ func TestEachPartOfANewerSnapshotIsRefusedAsSuch(t *testing.T) {
 }
 
 // checkRestore returns the refusals of the command check.
-func checkRestore(ctx context.Context, o embedded.Options, build func(*stream.Job)) error {
+func checkRestore(ctx context.Context, o local.Options, build func(*stream.Job)) error {
 	j := stream.NewJob("test")
 	build(j)
-	result, err := embedded.CheckRestore(ctx, must(j.Build()), o)
+	result, err := local.CheckRestore(ctx, must(j.Build()), o)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func TestNewerStateOfEachOperatorIsRefusedAsSuch(t *testing.T) {
 		numbers := jobtest.Script(j, "in", jobtest.R[int64](0, 0), jobtest.Hold[int64](gate))
 		stream.To(shapes.All(shapes.Input{Numbers: numbers, Keys: 1, Describe: shapes.Record.Kept, Pending: func(int64) bool { return true }}), "out", collect.New[string]())
 	}
-	s := ofNextRelease(t, jobtest.StopAtGate(t, embedded.Options{Parallelism: 1, MaxParallelism: 2}, gate, build))
+	s := ofNextRelease(t, jobtest.StopAtGate(t, local.Options{Parallelism: 1, MaxParallelism: 2}, gate, build))
 	j := stream.NewJob("test")
 	build(j)
 	g := must(j.Build())

@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -28,14 +28,14 @@ func TestAStrictCheckAcceptsTablesThatKeepTheirRows(t *testing.T) {
 		}
 	}
 	gate := jobtest.NewGate()
-	path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 1}, gate, taxes(gate))
+	path := jobtest.StopAtGate(t, local.Options{Parallelism: 1}, gate, taxes(gate))
 	stored := loadSnapshot(t, path)
 	stored.operator("taxes").Revision += "0" // Another executable has written the snapshot.
 	stored.store()
 	check := func(fails bool, warning string, opts ...stream.Option) {
 		j := stream.NewJob("test")
 		taxes(gate, opts...)(j)
-		notes := must(embedded.CheckRestore(t.Context(), must(j.Build()), embedded.Options{RestorePath: path})).Notes
+		notes := must(local.CheckRestore(t.Context(), must(j.Build()), local.Options{RestorePath: path})).Notes
 		wantParts(t, strings.Join(notes, "\n"), `warning: the rows of "taxes" `+warning, "Payload")
 		if slices.ContainsFunc(notes, change.FailsStrictCheck) != fails {
 			t.Errorf("want a failure of the strict check: %t; the notes are %q", fails, notes)

@@ -21,10 +21,10 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -160,7 +160,7 @@ func (j *job) background(ctx context.Context, run func(context.Context) error) {
 func startEmbedded(t *testing.T, g *graph.Graph) *job {
 	recorder := observe.NewRecorder(time.Now)
 	j := &job{t: t, report: recorder.Report}
-	engine, err := embedded.New(g, embedded.Options{Parallelism: 2, Logger: j.logger(), Restart: checkpoint.FixedDelay{}})
+	engine, err := local.New(g, local.Options{Parallelism: 2, Logger: j.logger(), Restart: checkpoint.FixedDelay{}})
 	expect.NoError(t, err)
 	j.background(observe.NewContext(t.Context(), recorder), engine.Run)
 	return j

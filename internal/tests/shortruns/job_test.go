@@ -18,9 +18,9 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -152,23 +152,23 @@ func functionIn(run int64, used func(run int64) []string) operatorOf {
 // series is a job whose runs each read their part of the input, and take one checkpoint.
 type series struct {
 	t       *testing.T
-	options embedded.Options
+	options local.Options
 	input   [][]rec
 	results []string
 }
 
 // newSeries returns a series on lsm with an amount of memory, or on heap if that is 0.
 func newSeries(t *testing.T, memory int64, input [][]rec) *series {
-	o := embedded.Options{StateBackend: embedded.Heap, Parallelism: 1, MaxParallelism: 16, Restart: checkpoint.None{}}
+	o := local.Options{StateBackend: local.Heap, Parallelism: 1, MaxParallelism: 16, Restart: checkpoint.None{}}
 	o.Checkpoint = checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true, Retained: 1}
 	if memory > 0 {
-		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, memory, t.TempDir()
+		o.StateBackend, o.LSMMemory, o.LSMDir = local.LSM, memory, t.TempDir()
 	}
 	return &series{t: t, options: o, input: input}
 }
 
 // job returns a job that waits at end after the input of a run.
-func (s *series) job(last int64, add operatorOf, out *collect.Sink[string]) (job *embedded.Job, end *jobtest.Gate) {
+func (s *series) job(last int64, add operatorOf, out *collect.Sink[string]) (job *local.Job, end *jobtest.Gate) {
 	var items []jobtest.Item[rec]
 	for run, part := range s.input[:last+1] {
 		for _, r := range part {

@@ -15,10 +15,10 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -42,7 +42,7 @@ func stop(t *testing.T, build func(orders items)) *stopped {
 		}
 		s.script = append(s.script, jobtest.R(i, 0))
 	}
-	s.path = jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 4}, gate, s.job(build))
+	s.path = jobtest.StopAtGate(t, local.Options{MaxParallelism: 4}, gate, s.job(build))
 	gate.Open()
 	return s
 }
@@ -66,7 +66,7 @@ func TestAddedOperatorsReceiveAllRows(t *testing.T) {
 	for _, s := range []*stopped{stop(t, serveOrders), stop(t, func(orders items) { all(orders) })} {
 		for name, want := range s.Results() {
 			out := collect.New[upsert]()
-			jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: s.path}, s.job(func(orders items) { table.To(all(orders)[name], "new", out) }))
+			jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: s.path}, s.job(func(orders items) { table.To(all(orders)[name], "new", out) }))
 			tabletest.ExpectRows(t, out.Values(), want)
 		}
 	}
@@ -90,7 +90,7 @@ func twoTables(id string, use func(orders, sums items)) func(items) {
 }
 
 func (s *stopped) restore(t *testing.T, path string, build func(items)) error {
-	o := embedded.Options{Parallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
+	o := local.Options{Parallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
 	return jobtest.Job(t, o, s.job(build)).Run(t.Context())
 }
 
@@ -195,6 +195,6 @@ func TestEditedTableFillsTheOperatorsThatAreDropped(t *testing.T) {
 	if !strings.Contains(log.String(), "does not reach the operators after it") {
 		t.Errorf("the log is %q", &log)
 	}
-	jobtest.Run(t, embedded.Options{RestorePath: edited}, s.job(build))
+	jobtest.Run(t, local.Options{RestorePath: edited}, s.job(build))
 	tabletest.ExpectRows(t, out.Values(), s.Orders)
 }

@@ -10,10 +10,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -57,13 +57,13 @@ func TestEachCallCountsItsRowsAcrossRestores(t *testing.T) {
 				table.Serve(result, name+"-view", nil)
 			}
 		}
-		path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 2, MaxParallelism: 4}, first, build)
+		path := jobtest.StopAtGate(t, local.Options{Parallelism: 2, MaxParallelism: 4}, first, build)
 		if !stored {
 			path = withoutCounts(t, path)
 		}
 		first.Open()
 		registry := prometheus.NewRegistry()
-		runToGate(t, embedded.Options{Parallelism: 3, RestorePath: path, Registerer: registry}, second, build, func(*embedded.Job) {
+		runToGate(t, local.Options{Parallelism: 3, RestorePath: path, Registerer: registry}, second, build, func(*local.Job) {
 			wantCounts(t, registry, tabletest.Database{Orders: h.Orders, Customers: h.Orders})
 		})
 	}

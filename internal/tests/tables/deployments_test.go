@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -101,7 +101,7 @@ func (p program) build(orders, customers items, called func()) map[string]items 
 // freshResults runs a program without state on the rows of d.
 func (p program) freshResults(t *testing.T, d tabletest.Database) map[string]rows {
 	sinks, results := map[string]*collect.Sink[upsert]{}, map[string]rows{}
-	jobtest.Run(t, embedded.Options{Parallelism: 1, Checkpoint: rareCheckpoints}, func(j *stream.Job) {
+	jobtest.Run(t, local.Options{Parallelism: 1, Checkpoint: rareCheckpoints}, func(j *stream.Job) {
 		read := func(id string, r rows) items {
 			return tabletest.Latest(stream.FromSlice(j, id+"-in", slices.Collect(maps.Values(r))), id)
 		}

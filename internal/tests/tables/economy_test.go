@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
@@ -28,7 +29,7 @@ func heldAfter(gate *jobtest.Gate, changes ...item) (script []jobtest.Item[item]
 }
 
 // runToGate runs a job until a checkpoint covers the input before the gate, and then calls check.
-func runToGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(*stream.Job), check func(*embedded.Job)) {
+func runToGate(t *testing.T, o local.Options, gate *jobtest.Gate, build func(*stream.Job), check func(*local.Job)) {
 	t.Helper()
 	o.Checkpoint.Dir = checkpoint.Memory
 	job, done := jobtest.Job(t, o, build), make(chan error, 1)
@@ -45,7 +46,7 @@ func runToGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(
 	expect.NoError(t, <-done)
 }
 
-func recordsIn(t *testing.T, job *embedded.Job, id string) int64 {
+func recordsIn(t *testing.T, job *local.Job, id string) int64 {
 	t.Helper()
 	all := job.Status().Operators
 	i := slices.IndexFunc(all, func(o embedded.OperatorStatus) bool { return o.ID == id })
@@ -61,13 +62,13 @@ func TestFilterSendsNothingForANewRowThatItRejects(t *testing.T) {
 		changes = append(changes, item{ID: 10 + id, Ref: 2 + id, N: 1})
 	}
 	gate := jobtest.NewGate()
-	runToGate(t, embedded.Options{Parallelism: 2}, gate, func(j *stream.Job) {
+	runToGate(t, local.Options{Parallelism: 2}, gate, func(j *stream.Job) {
 		orders := tabletest.Latest(jobtest.Script(j, "in", heldAfter(gate, changes...)...), "orders")
 		table.Serve(table.Filter(table.Map(orders, func(_ int64, i item) item { return i }), tabletest.IsLarge), "large", nil)
 		groups := table.GroupBy(orders, "totals", item.GetRef, tabletest.Totals(func(item) int64 { return 0 }))
 		table.Serve(table.Filter(groups, func(group int64, _ item) bool { return group == 1 }), "first", nil)
 		table.Serve(table.JoinOn(orders, table.Filter(orders, func(int64, item) bool { return false }), "on", item.Reference, tabletest.Inner), "joined", nil)
-	}, func(job *embedded.Job) {
+	}, func(job *local.Job) {
 		if got := recordsIn(t, job, "large"); got != 2 {
 			t.Errorf("the filter has sent %d changes, want the one row and its deletion", got)
 		}
@@ -83,10 +84,10 @@ func TestFilterSendsNothingForANewRowThatItRejects(t *testing.T) {
 // An earlier run without checkpoints may have written the row before it was rejected.
 func TestSinkThatIsNotExactGetsEveryDeletion(t *testing.T) {
 	gate := jobtest.NewGate()
-	runToGate(t, embedded.Options{}, gate, func(j *stream.Job) {
+	runToGate(t, local.Options{}, gate, func(j *stream.Job) {
 		orders := tabletest.Latest(jobtest.Script(j, "in", heldAfter(gate, item{ID: 1})...), "orders")
 		table.To(table.Filter(orders, tabletest.IsLarge), "out", connector.Discard[upsert]())
-	}, func(job *embedded.Job) {
+	}, func(job *local.Job) {
 		if got := recordsIn(t, job, "out-rows"); got != 1 {
 			t.Errorf("the filter has sent %d deletions, want 1", got)
 		}
@@ -94,7 +95,7 @@ func TestSinkThatIsNotExactGetsEveryDeletion(t *testing.T) {
 }
 
 func TestOperatorsWithTheSameKeyShareAStage(t *testing.T) {
-	job := jobtest.Job(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 		orders := tabletest.Latest(jobtest.Script[item](j, "in"), "orders")
 		joined := table.JoinOn(table.Filter(orders, tabletest.IsLarge), orders, "on", item.Reference, tabletest.Inner)
 		table.To(table.GroupBy(joined, "totals", item.GetRef, tabletest.Totals(item.GetN)), "out", connector.Discard[upsert]())
@@ -122,9 +123,9 @@ func TestOperatorsWithOtherKeyGroupsStayApart(t *testing.T) {
 		}
 	}
 	// From 86 subtasks on, the default number of key groups is higher.
-	path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 1}, gate, build(collect.New[upsert](), stream.Parallelism(86)))
+	path := jobtest.StopAtGate(t, local.Options{Parallelism: 1}, gate, build(collect.New[upsert](), stream.Parallelism(86)))
 	gate.Open()
 	out := collect.New[upsert]()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, build(out))
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, build(out))
 	tabletest.ExpectRows(t, out.Values(), tabletest.GroupRows(h.Orders, func(t, i item) item { return item{ID: t.ID + 1, Ref: t.Ref + i.N, N: max(t.N, i.N)} }))
 }

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -23,8 +23,8 @@ func TestGoldenGenerations(t *testing.T) {
 			jobtest.Hold[edit](gate), jobtest.R(edit{Kind: table.Prune, Generation: 7}, 3))
 		table.To(table.FromEdits(edits, "rows"), "out", sink)
 	}
-	path := golden.Copy(t, "testdata/edits-v1", func() string { return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2}, gate, build) })
+	path := golden.Copy(t, "testdata/edits-v1", func() string { return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2}, gate, build) })
 	gate.Open()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path}, build)
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: path}, build)
 	tabletest.ExpectRows(t, sink.Values(), rows{2: {N: 5}})
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -100,7 +100,7 @@ func TestGoldenTablesResume(t *testing.T) {
 		return r
 	}
 
-	take := func(o embedded.Options) string {
+	take := func(o local.Options) string {
 		r, ready := newRun(t, tabletest.Database{}, 3), make(chan struct{})
 		r.mirror.Current["regions"] = rows{}
 		o.Checkpoint.Interval = 10 * time.Millisecond
@@ -115,7 +115,7 @@ func TestGoldenTablesResume(t *testing.T) {
 		r.mirror.Check(before)
 		return path
 	}
-	resume := func(t *testing.T, o embedded.Options, lacks []string) {
+	resume := func(t *testing.T, o local.Options, lacks []string) {
 		r := newRun(t, before, len(regions))
 		for _, name := range lacks {
 			r.mirror.Current[name] = rows{}
@@ -144,7 +144,7 @@ func TestGoldenTablesResume(t *testing.T) {
 	}
 	for version, lacks := range map[string][]string{"95935b5f": laterQueries, "v2": laterQueries, "v2-all": nil} {
 		t.Run(version, func(t *testing.T) {
-			goldenjob.Restores(t, "testdata/"+version, take, func(t *testing.T, o embedded.Options) { resume(t, o, lacks) })
+			goldenjob.Restores(t, "testdata/"+version, take, func(t *testing.T, o local.Options) { resume(t, o, lacks) })
 		})
 	}
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -167,7 +167,7 @@ func TestToWritesEachChangedKeyOncePerCheckpoint(t *testing.T) {
 func TestToWritesDuringADryRun(t *testing.T) {
 	in, out := streamtest.NewSource[item](t), collect.New[upsert]()
 	in.Push(item{ID: 1, N: 2})
-	job := jobtest.Job(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+	job := jobtest.Job(t, local.Options{Parallelism: 2}, func(j *stream.Job) {
 		table.To(tabletest.Latest(in.Stream(j, "in"), "orders"), "out", out)
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -261,9 +261,9 @@ func TestGoldenSavepoint(t *testing.T) {
 		}
 		stream.To(table.Changes(orders, "changes"), "end", connector.Discard[change]())
 	}
-	path := golden.Copy(t, "testdata/v1", func() string { return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2}, gate, build) })
+	path := golden.Copy(t, "testdata/v1", func() string { return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2}, gate, build) })
 	gate.Open()
-	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path}, build)
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: path}, build)
 	for name, want := range d.Results() {
 		tabletest.ExpectRows(t, sinks[name].Values(), want)
 		if len(want) == 0 {

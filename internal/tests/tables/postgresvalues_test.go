@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -48,7 +48,7 @@ type everyColumn struct {
 func wantCopies[K comparable, V any](t *testing.T, setup string, changes ...string) {
 	s := newServer(t, setup)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	o := embedded.Options{Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 50 * time.Millisecond}}
+	o := local.Options{Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 50 * time.Millisecond}}
 	job, done := jobtest.Job(t, o, func(j *stream.Job) {
 		rows := postgres.Table[K, V](postgres.Open(j, "db", postgres.URL(s.url)), "original")
 		table.To(rows, "out", postgres.TableSink[K, V]("copy", postgres.URL(s.url)))

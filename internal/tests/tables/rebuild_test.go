@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -32,10 +32,10 @@ func TestDeploymentBuildsDerivedTablesFromEmpty(t *testing.T) {
 		}
 	}
 	gate := jobtest.NewGate()
-	o := embedded.Options{Parallelism: 2, Checkpoint: rareCheckpoints}
+	o := local.Options{Parallelism: 2, Checkpoint: rareCheckpoints}
 	o.RestorePath = jobtest.StopAtGate(t, o, gate, build(1, gate, collect.NewExactlyOnce[upsert]()))
 	gate, out := jobtest.NewGate(), collect.NewExactlyOnce[upsert]()
-	runToGate(t, o, gate, build(2, gate, out), func(job *embedded.Job) {
+	runToGate(t, o, gate, build(2, gate, out), func(job *local.Job) {
 		if got := recordsIn(t, job, "sums"); got != n {
 			t.Errorf("the groups have received %d changes for %d rows", got, n)
 		}
@@ -75,7 +75,7 @@ func TestKeptTableLosesTheObsoleteRowsOfItsInput(t *testing.T) {
 		}
 	}
 	gate, out := jobtest.NewGate(), collect.NewExactlyOnce[upsert]()
-	o := embedded.Options{Parallelism: 2, Checkpoint: rareCheckpoints}
+	o := local.Options{Parallelism: 2, Checkpoint: rareCheckpoints}
 	o.RestorePath = jobtest.StopAtGate(t, o, gate, build(1, gate, collect.NewExactlyOnce[upsert]()))
 	gate.Open()
 	jobtest.Run(t, o, build(2, gate, out))

@@ -17,10 +17,10 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tabletest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -66,7 +66,7 @@ func (s *scaledJob) results(j *stream.Job) items {
 
 func (s *scaledJob) stop(t *testing.T) string {
 	s.gate = jobtest.NewGate()
-	return jobtest.StopAtGate(t, embedded.Options{Parallelism: 2, MaxParallelism: 4, Checkpoint: rareCheckpoints}, s.gate, s.build)
+	return jobtest.StopAtGate(t, local.Options{Parallelism: 2, MaxParallelism: 4, Checkpoint: rareCheckpoints}, s.gate, s.build)
 }
 
 // resume checks the notes of the restore, and runs the job. Its rows must have the given factor.
@@ -74,11 +74,11 @@ func (s *scaledJob) resume(t *testing.T, path string, factor int64, notes ...str
 	t.Helper()
 	s.gate = jobtest.NewGate()
 	s.gate.Open()
-	o, j := embedded.Options{Parallelism: 3, RestorePath: path, Checkpoint: rareCheckpoints}, stream.NewJob("test")
+	o, j := local.Options{Parallelism: 3, RestorePath: path, Checkpoint: rareCheckpoints}, stream.NewJob("test")
 	s.build(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
-	check, err := embedded.CheckRestore(t.Context(), g, o)
+	check, err := local.CheckRestore(t.Context(), g, o)
 	expect.NoError(t, err)
 	if !slices.EqualFunc(check.Notes, notes, strings.HasPrefix) {
 		t.Errorf("the notes are %q, want %q", check.Notes, notes)

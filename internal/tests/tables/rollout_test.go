@@ -24,12 +24,12 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/control/setaside"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -176,17 +176,17 @@ func (r *rollout) try(rel release, build func(*stream.Job)) error {
 }
 
 func (r *rollout) host(g *graph.Graph, rel release) (run func(context.Context) error, stop func() (savepoint string, _ error)) {
-	o := embedded.Options{
+	o := local.Options{
 		Parallelism: cmp.Or(rel.parallelism, 2), MaxParallelism: 16, RestorePath: r.savepoint, Rewind: rel.rewinds, Restart: checkpoint.None{},
 		Checkpoint: checkpoint.Options{Dir: r.dir, Interval: cmp.Or(rel.interval, time.Hour)}, Logger: slog.New(slog.DiscardHandler),
 	}
 	if r.savepoint != "" {
-		check, err := embedded.CheckRestore(r.t.Context(), g, o)
+		check, err := local.CheckRestore(r.t.Context(), g, o)
 		expect.NoError(r.t, err)
 		r.notes = strings.Join(check.Notes, "\n")
 	}
 	if !r.onFlink {
-		job, err := embedded.New(g, o)
+		job, err := local.New(g, o)
 		expect.NoError(r.t, err)
 		return job.Run, func() (string, error) { return job.StopWithSavepoint(r.t.Context(), r.t.TempDir()) }
 	}

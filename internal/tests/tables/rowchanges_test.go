@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -34,8 +34,8 @@ type summary struct{ Text string }
 
 func summarize(old tagged) (summary, error) { return summary{show(old.Data)}, nil }
 
-func formsSavepoint(t *testing.T, dir string) embedded.Options {
-	return embedded.Options{MaxParallelism: 2, RestorePath: golden.Copy(t, filepath.Join("testdata", dir, "heap"), nil)}
+func formsSavepoint(t *testing.T, dir string) local.Options {
+	return local.Options{MaxParallelism: 2, RestorePath: golden.Copy(t, filepath.Join("testdata", dir, "heap"), nil)}
 }
 
 func TestStoredRowsChangeTheirType(t *testing.T) {

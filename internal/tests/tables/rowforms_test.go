@@ -11,10 +11,10 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -74,21 +74,21 @@ func sameTagged(f *formsJob, in stream.Stream[bool]) {
 	storeRow(f, "tagged", tagged{Embedded{[]string{"a"}}, nil, time.UnixMilli(5).UTC()}, in)
 }
 
-func takeForms(t *testing.T) func(embedded.Options) string {
-	return func(o embedded.Options) string {
+func takeForms(t *testing.T) func(local.Options) string {
+	return func(o local.Options) string {
 		f := &formsJob{gate: jobtest.NewGate(), out: collect.New[string]()}
 		return goldenjob.Stop(t, o, f.gate.Reached(), f.build(sameTagged))
 	}
 }
 
 // restoreForms returns the rows in a savepoint of a formsJob, and the notes of the restore.
-func restoreForms(t *testing.T, o embedded.Options, addTagged func(*formsJob, stream.Stream[bool])) (rows, notes string) {
+func restoreForms(t *testing.T, o local.Options, addTagged func(*formsJob, stream.Stream[bool])) (rows, notes string) {
 	f, j := &formsJob{gate: jobtest.NewGate(), out: collect.New[string]()}, stream.NewJob("test")
 	f.gate.Open()
 	f.build(addTagged)(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
-	check, err := embedded.CheckRestore(t.Context(), g, o)
+	check, err := local.CheckRestore(t.Context(), g, o)
 	expect.NoError(t, err)
 	jobtest.Run(t, o, f.build(addTagged))
 	notes = strings.Join(slices.DeleteFunc(check.Notes, func(n string) bool { return !strings.Contains(n, `state "`) }), "\n")
@@ -98,7 +98,7 @@ func restoreForms(t *testing.T, o embedded.Options, addTagged func(*formsJob, st
 // The release has stored nil as empty, except in JSON.
 func TestGoldenRowsRestoreInSilence(t *testing.T) {
 	for dir, data := range map[string]string{"testdata/95935b5f-rows": "{}", "testdata/rows-v1": "nil"} {
-		goldenjob.Restores(t, dir, takeForms(t), func(t *testing.T, o embedded.Options) {
+		goldenjob.Restores(t, dir, takeForms(t), func(t *testing.T, o local.Options) {
 			want := "bytes " + data + `
 json {{1:nil 2:{}} {"" false} 1970-01-01T00:00:01.000000002Z}
 map {1:true}

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -19,8 +19,8 @@ func TestGoldenSavepointHasAFinishedLoad(t *testing.T) {
 	prices.Push(1, 11)
 	gate := jobtest.NewGate()
 	defer gate.Open()
-	start := func(path string) *embedded.Job {
-		job := jobtest.Job(t, embedded.Options{Parallelism: 1, MaxParallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
+	start := func(path string) *local.Job {
+		job := jobtest.Job(t, local.Options{Parallelism: 1, MaxParallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
 			held := stream.Map(prices.Stream(j, "prices"), func(n int) int {
 				if n > 11 {
 					gate.Wait()

@@ -10,10 +10,10 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -53,7 +53,7 @@ func TestNewBroadcastStateIsReported(t *testing.T) {
 		rules = stream.FromSlice(j, rulesID, []event{stolen})
 		return payments, stream.Dedupe(stream.KeyBy(rules, keyOf), rulesID+"-distinct", time.Hour)
 	}
-	path := jobtest.StopAtGate(t, embedded.Options{Parallelism: 2}, gate, func(j *stream.Job) {
+	path := jobtest.StopAtGate(t, local.Options{Parallelism: 2}, gate, func(j *stream.Job) {
 		payments, rules := sources(j, "rules")
 		discard(check(payments, rules, "old", "blocked"))
 	})
@@ -97,7 +97,7 @@ func TestNewBroadcastStateIsReported(t *testing.T) {
 			discard(build(j))
 			g, err := j.Build()
 			expect.NoError(t, err)
-			found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path, AllowNonRestoredState: true})
+			found, err := local.CheckRestore(t.Context(), g, local.Options{RestorePath: path, AllowNonRestoredState: true})
 			expect.NoError(t, err)
 			notes := strings.Join(found.Notes, "\n")
 			wantWarning(t, notes, change.IncompleteLabel+c.want)

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/filesink"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -57,7 +57,7 @@ func Run(t *testing.T, s storage.Scheme, where, folder, escaped string, stored f
 	}
 	for _, dir := range []string{".", folder} {
 		out := collect.New[string]()
-		jobtest.Run(t, embedded.Options{}, func(job *stream.Job) {
+		jobtest.Run(t, local.Options{}, func(job *stream.Job) {
 			stream.To(stream.From(job, "lines", file.Source(dir, file.Lines(), file.In(file.Remote(s, where)))), "out", out)
 		})
 		if got := slices.Sorted(slices.Values(out.Values())); !slices.Equal(got, versions) {

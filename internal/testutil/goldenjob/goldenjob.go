@@ -11,17 +11,17 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
-var backends = []embedded.Backend{embedded.Heap, embedded.LSM}
+var backends = []local.Backend{local.Heap, local.LSM}
 
-func options(t *testing.T, backend embedded.Backend, parallelism int) embedded.Options {
-	o := embedded.Options{Parallelism: parallelism, MaxParallelism: 2, StateBackend: backend, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
-	if backend == embedded.LSM {
+func options(t *testing.T, backend local.Backend, parallelism int) local.Options {
+	o := local.Options{Parallelism: parallelism, MaxParallelism: 2, StateBackend: backend, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
+	if backend == local.LSM {
 		o.LSMDir, o.LSMMemory = t.TempDir(), 1 // Only state that exceeds its budget is stored as LSM files.
 	}
 	return o
@@ -30,7 +30,7 @@ func options(t *testing.T, backend embedded.Backend, parallelism int) embedded.O
 // Restores calls restore for the savepoints dir/heap and dir/lsm, with the options that restore each
 // into both backends, once at the stored parallelism and once at a higher one. take returns the path of
 // a new savepoint, and is called only to write a missing one.
-func Restores(t *testing.T, dir string, take func(embedded.Options) string, restore func(*testing.T, embedded.Options)) {
+func Restores(t *testing.T, dir string, take func(local.Options) string, restore func(*testing.T, local.Options)) {
 	for _, from := range backends {
 		for _, into := range backends {
 			t.Run(string(from)+" into "+string(into), func(t *testing.T) {
@@ -40,7 +40,7 @@ func Restores(t *testing.T, dir string, take func(embedded.Options) string, rest
 				}
 				o.RestorePath = golden.Copy(t, filepath.Join(dir, string(from)), func() string { return take(options(t, from, 1)) })
 				metadata, err := os.ReadFile(filepath.Join(o.RestorePath, "_metadata"))
-				if native := strings.Contains(string(metadata), `"pebble/`); err != nil || native != (from == embedded.LSM) {
+				if native := strings.Contains(string(metadata), `"pebble/`); err != nil || native != (from == local.LSM) {
 					t.Fatalf("the savepoint does not have the format of its backend; error: %v", err)
 				}
 				restore(t, o)
@@ -51,7 +51,7 @@ func Restores(t *testing.T, dir string, take func(embedded.Options) string, rest
 
 // Stop starts a job, stops it when ready is closed, and returns the path of its savepoint, which has the
 // backend's own format.
-func Stop(t *testing.T, o embedded.Options, ready <-chan struct{}, build func(*stream.Job)) string {
+func Stop(t *testing.T, o local.Options, ready <-chan struct{}, build func(*stream.Job)) string {
 	t.Helper()
 	job, done := jobtest.Job(t, o, build), make(chan error, 1)
 	go func() { done <- job.Run(t.Context()) }()
@@ -60,7 +60,7 @@ func Stop(t *testing.T, o embedded.Options, ready <-chan struct{}, build func(*s
 	case err := <-done:
 		t.Fatalf("the job ended before its savepoint: %v", err)
 	}
-	path, err := job.SavepointWith(t.Context(), embedded.SavepointOptions{Dir: t.TempDir(), Stop: true, Native: true})
+	path, err := job.SavepointWith(t.Context(), local.SavepointOptions{Dir: t.TempDir(), Stop: true, Native: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,18 +89,18 @@ func resume(t *testing.T, dir string, results func(*stream.Job, *jobtest.Gate) s
 		out = collect.New[string]()
 		return func(j *stream.Job) { stream.To(results(j, gate), "out", out) }
 	}
-	take := func(o embedded.Options) string {
+	take := func(o local.Options) string {
 		gate := jobtest.NewGate()
 		return Stop(t, o, gate.Reached(), build(gate))
 	}
-	finish := func(t *testing.T, o embedded.Options) []string {
+	finish := func(t *testing.T, o local.Options) []string {
 		gate := jobtest.NewGate()
 		gate.Open()
 		jobtest.Run(t, o, build(gate))
 		return out.Values()
 	}
 	stored := golden.Copy(t, filepath.Join(dir, "results"), func() string {
-		written, o := t.TempDir(), options(t, embedded.Heap, 1)
+		written, o := t.TempDir(), options(t, local.Heap, 1)
 		o.RestorePath = take(o)
 		writeLines(t, filepath.Join(written, "before"), out.Values())
 		writeLines(t, filepath.Join(written, "after"), finish(t, o))
@@ -108,9 +108,9 @@ func resume(t *testing.T, dir string, results func(*stream.Job, *jobtest.Gate) s
 	})
 	before, after := readLines(t, filepath.Join(stored, "before")), readLines(t, filepath.Join(stored, "after"))
 	if lossless {
-		wantLines(t, finish(t, options(t, embedded.Heap, 1)), slices.Concat(before, after))
+		wantLines(t, finish(t, options(t, local.Heap, 1)), slices.Concat(before, after))
 	}
-	Restores(t, dir, take, func(t *testing.T, o embedded.Options) { wantLines(t, finish(t, o), after) })
+	Restores(t, dir, take, func(t *testing.T, o local.Options) { wantLines(t, finish(t, o), after) })
 }
 
 func writeLines(t *testing.T, path string, lines []string) {

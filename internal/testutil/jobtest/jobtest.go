@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -51,7 +51,7 @@ func Backfill[T any](j *stream.Job, id string, items ...Item[T]) stream.Stream[T
 }
 
 // Job builds a runnable job. Settings that o leaves unset are taken from the job's code.
-func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Job {
+func Job(t testing.TB, o local.Options, build func(*stream.Job)) *local.Job {
 	t.Helper()
 	j := stream.NewJob("test")
 	build(j)
@@ -81,12 +81,12 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 	if o.RuntimeMode == "" {
 		o.RuntimeMode = code.RuntimeMode
 	}
-	if o.StateBackend == "" && os.Getenv(backendVariable) == string(embedded.LSM) {
-		o.StateBackend = embedded.LSM
+	if o.StateBackend == "" && os.Getenv(backendVariable) == string(local.LSM) {
+		o.StateBackend = local.LSM
 		o.LSMMemory = cmp.Or(o.LSMMemory, 1000)
 		o.LSMDir = t.TempDir()
 	}
-	job, err := embedded.New(g, o)
+	job, err := local.New(g, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 }
 
 // Run runs a job to completion. It does not restart the job unless o.Restart is set.
-func Run(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Job {
+func Run(t testing.TB, o local.Options, build func(*stream.Job)) *local.Job {
 	t.Helper()
 	if o.Restart == nil {
 		o.Restart = checkpoint.None{}
@@ -110,7 +110,7 @@ func Run(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 
 // StopAtGate runs a job until a source reaches the gate, stops it with a savepoint and returns the
 // savepoint's path. Checkpoints are kept in memory unless o has a directory for them.
-func StopAtGate(t testing.TB, o embedded.Options, gate *Gate, build func(*stream.Job)) string {
+func StopAtGate(t testing.TB, o local.Options, gate *Gate, build func(*stream.Job)) string {
 	t.Helper()
 	if o.Checkpoint.Dir == "" {
 		o.Checkpoint.Dir = checkpoint.Memory

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -16,7 +16,7 @@ func SameInBatch[T any](t *testing.T, build func(*stream.Job) stream.Stream[T]) 
 	t.Helper()
 	results := func(m stream.RuntimeMode) (texts []string) {
 		out := collect.New[T]()
-		o := embedded.Options{RuntimeMode: m}
+		o := local.Options{RuntimeMode: m}
 		o.Checkpoint.Dir = t.TempDir()
 		Run(t, o, func(j *stream.Job) { stream.To(build(j), "out", out) })
 		for _, v := range out.Values() {

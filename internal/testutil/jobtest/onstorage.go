@@ -11,9 +11,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -134,16 +134,16 @@ func (l *storageJob) wantOutput(rounds int) {
 // jobRun is one run of a storageJob.
 type jobRun struct {
 	*storageJob
-	job    *embedded.Job
+	job    *local.Job
 	ctx    context.Context
 	cancel context.CancelFunc
 	done   chan error
-	events chan embedded.Event
+	events chan local.Event
 }
 
-func (l *storageJob) start(o embedded.Options) *jobRun {
+func (l *storageJob) start(o local.Options) *jobRun {
 	l.Helper()
-	i := &jobRun{storageJob: l, done: make(chan error, 1), events: make(chan embedded.Event, 10000)}
+	i := &jobRun{storageJob: l, done: make(chan error, 1), events: make(chan local.Event, 10000)}
 	i.ctx, i.cancel = context.WithTimeout(l.Context(), 5*time.Minute)
 	o.Checkpoint.Dir, o.Schemes = l.where, []storage.Scheme{l.Scheme}
 	if o.Checkpoint.Interval == 0 {
@@ -153,14 +153,14 @@ func (l *storageJob) start(o embedded.Options) *jobRun {
 	if o.Restart == nil {
 		o.Restart = checkpoint.None{}
 	}
-	o.OnEvent = func(e embedded.Event) { i.events <- e }
+	o.OnEvent = func(e local.Event) { i.events <- e }
 	i.job = Job(l.T, o, l.build)
 	go func() { i.done <- i.job.Run(i.ctx) }()
 	return i
 }
 
 // wait returns the next event of a kind.
-func (i *jobRun) wait(kind embedded.EventKind) embedded.Event {
+func (i *jobRun) wait(kind local.EventKind) local.Event {
 	i.Helper()
 	for {
 		select {
@@ -226,17 +226,17 @@ func (l *storageJob) list(where, below string) []string {
 func OnStorage(t *testing.T, p StorageSetup) {
 	l := newStorageJob(t, p)
 	for round, g := range l.gates[:3] {
-		i := l.start(embedded.Options{})
+		i := l.start(local.Options{})
 		i.reach(g)
 		l.wantOutput(round + 1)
 		i.kill()
 		l.wantOutput(round + 1)
 		g.Open()
 	}
-	i := l.start(embedded.Options{Parallelism: 2})
+	i := l.start(local.Options{Parallelism: 2})
 	i.reach(l.gates[3])
 	for range 4 {
-		i.wait(embedded.CheckpointCompleted)
+		i.wait(local.CheckpointCompleted)
 	}
 	path, err := i.job.Savepoint(i.ctx, p.Other)
 	if err != nil {
@@ -255,7 +255,7 @@ func OnStorage(t *testing.T, p StorageSetup) {
 	if _, query, ok := strings.Cut(p.Other, "?"); ok {
 		l.where += "?" + query
 	}
-	moved := l.start(embedded.Options{RestorePath: path, Parallelism: 3})
+	moved := l.start(local.Options{RestorePath: path, Parallelism: 3})
 	moved.end()
 	l.wantOutput(rounds)
 	// Only the first job knows the URL parameters of the directory that Dispose checks.
@@ -297,11 +297,11 @@ func OnFailingStorage(t *testing.T, p StorageSetup, away, back func()) {
 	// The storage must report its error before the checkpoint times out. HDFS waits for up to a minute if a DataNode
 	// has stopped before it could report the last block of a file.
 	tolerant := checkpoint.Options{TolerableFailures: checkpoint.Unlimited, Timeout: 90 * time.Second}
-	i := l.start(embedded.Options{Checkpoint: tolerant})
+	i := l.start(local.Options{Checkpoint: tolerant})
 	i.reach(l.gates[0])
-	i.wait(embedded.CheckpointCompleted)
+	i.wait(local.CheckpointCompleted)
 	away()
-	failed := i.wait(embedded.CheckpointFailed)
+	failed := i.wait(local.CheckpointFailed)
 	// The outage can begin at any step of a checkpoint: at a shared file, in its own directory, or at the ledger.
 	text := fmt.Sprint(failed.Err)
 	names := func(folder string) bool { return strings.Contains(text, folder) }
@@ -312,7 +312,7 @@ func OnFailingStorage(t *testing.T, p StorageSetup, away, back func()) {
 	l.gates[0].Open()
 	i.reach(l.gates[1]) // The job continues without checkpoints.
 	back()
-	i.wait(embedded.CheckpointCompleted)
+	i.wait(local.CheckpointCompleted)
 	if n := i.job.Status().Restarts; n != 0 {
 		t.Errorf("%d restarts", n)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/ratelimit"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -44,14 +44,14 @@ func regionsFail[S connector.Split, E any](t *testing.T, seed uint64, source con
 	w := &failureInjector{rnd: rand.New(rand.NewPCG(seed, 0)), every: len(want) / 4}
 	w.next()
 	var failed error
-	o := embedded.Options{
+	o := local.Options{
 		Parallelism: 3, Restart: checkpoint.FixedDelay{Attempts: checkpoint.Unlimited, Delay: time.Millisecond},
 		Checkpoint: checkpoint.Options{Interval: time.Millisecond, Dir: t.TempDir(), TolerableFailures: 1000},
-		OnEvent: func(e embedded.Event) {
+		OnEvent: func(e local.Event) {
 			switch e.Kind {
-			case embedded.Failed:
+			case local.Failed:
 				failed = e.Err
-			case embedded.RegionFailed:
+			case local.RegionFailed:
 				t.Logf("seed %d: %v", seed, e.Err)
 			}
 		},

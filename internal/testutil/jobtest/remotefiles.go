@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -26,7 +26,7 @@ func ReadFiles(t *testing.T, s storage.Scheme, where string) {
 	want := putFiles(t, s, where, files, lines)
 	var seen, failed atomic.Int64
 	out := collect.NewExactlyOnce[string]()
-	Run(t, embedded.Options{
+	Run(t, local.Options{
 		Parallelism: 2,
 		Checkpoint:  checkpoint.Options{Dir: "memory:", Interval: time.Millisecond},
 		Restart:     checkpoint.FixedDelay{Attempts: failures, Delay: time.Microsecond},

@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -50,7 +50,7 @@ func Victim(t *testing.T, s storage.Scheme) {
 			return &tally{n: state.ValueIn[int64](r, "n"), load: state.ValueIn[string](r, "load")}
 		}), "out", twophase.Sink[string, string](files{out}))
 	}
-	o := embedded.Options{Parallelism: 2, Schemes: []storage.Scheme{s}, Checkpoint: checkpoint.Options{
+	o := local.Options{Parallelism: 2, Schemes: []storage.Scheme{s}, Checkpoint: checkpoint.Options{
 		Dir: dir, Interval: 50 * time.Millisecond, Retained: 2, TolerableFailures: checkpoint.Unlimited,
 	}}
 	if err := Job(t, o, build).Run(context.Background()); err != nil {

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/server"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 // protect serves the job again, with the token sesame, and registers that server in runtimeDir. generated is
@@ -50,7 +50,7 @@ func (l *live) protect(runtimeDir, generated string) string {
 func TestGeneratedTokenIsFound(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	l, dir := m.start(embedded.Options{}), filepath.Join(t.TempDir(), "run")
+	l, dir := m.start(local.Options{}), filepath.Join(t.TempDir(), "run")
 	url := l.protect(dir, "sesame")
 	// The variable is meant for another job.
 	p := Program{RuntimeDirs: []string{dir}, Environ: []string{"WEIR_HTTP_TOKEN=other"}}
@@ -73,7 +73,7 @@ func TestGeneratedTokenIsFound(t *testing.T) {
 func TestJobWithToken(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	l, dir := m.start(embedded.Options{}), filepath.Join(t.TempDir(), "run")
+	l, dir := m.start(local.Options{}), filepath.Join(t.TempDir(), "run")
 	l.protect(dir, "")
 	path, err := l.job.Savepoint(t.Context(), t.TempDir())
 	if err != nil {
@@ -105,7 +105,7 @@ func TestJobWithToken(t *testing.T) {
 
 func TestPrivateCA(t *testing.T) {
 	t.Parallel()
-	s := server.New(server.Config{Job: newMachine(t).start(embedded.Options{}).job})
+	s := server.New(server.Config{Job: newMachine(t).start(local.Options{}).job})
 	defer s.Close()
 	mux := http.NewServeMux()
 	s.Register(mux)

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 func golden(t *testing.T, name, got string) {
@@ -46,7 +46,7 @@ func TestHelpOfCommands(t *testing.T) {
 func TestList(t *testing.T) {
 	m := newMachine(t)
 	m.weir("list").want(t, exitDone, "No running jobs.")
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	m.weir("list").want(t, exitDone, "test", l.id, "RUNNING", "none", "4711", l.url)
 	m.weir("checkpoint", "test").want(t, exitDone, "1\n")
 	m.weir("list").want(t, exitDone, "1, 1 min 0 s ago") // the test clock is a minute ahead
@@ -75,7 +75,7 @@ func TestList(t *testing.T) {
 func TestJobSelection(t *testing.T) {
 	m := newMachine(t)
 	m.weir("checkpoint", "test").want(t, exitFailed, "no job is running on this machine for the current user", "--address HOST:PORT")
-	a, b := m.start(embedded.Options{}), m.start(embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir()}})
+	a, b := m.start(local.Options{}), m.start(local.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir()}})
 	m.weir("checkpoint", "test").want(t, exitFailed, "2 running jobs match test; select one by its id", a.id, b.id)
 	m.weir("checkpoint", "nobody").want(t, exitFailed, "job nobody is not running on this machine", a.id+"  test  RUNNING  "+a.url+"  pid 4711")
 	m.weir("checkpoint", b.id[:12]).want(t, exitDone)
@@ -89,7 +89,7 @@ func TestJobSelection(t *testing.T) {
 // that apply to a standby.
 func TestStandbyOfTheSameName(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	standby := m.standby()
 	m.weir("checkpoint", "test").want(t, exitDone, "1\n")
 	m.weir("cancel", "test").want(t, exitFailed, "2 running jobs match test", l.id+"  test  RUNNING", standby.id+"  test  INITIALIZING")
@@ -105,7 +105,7 @@ func TestStandbyOfTheSameName(t *testing.T) {
 // that a job with another directory and parallelism can start from it.
 func TestR03SavepointPrintsItsPath(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	t.Chdir(t.TempDir())
 	r := m.weir("savepoint", "test", "saved")
 	r.want(t, exitDone)
@@ -119,7 +119,7 @@ func TestR03SavepointPrintsItsPath(t *testing.T) {
 
 	n := newMachine(t)
 	n.gate.Open()
-	n.start(embedded.Options{RestorePath: path, Parallelism: 3}).wantEnd(nil)
+	n.start(local.Options{RestorePath: path, Parallelism: 3}).wantEnd(nil)
 	if got := n.out.Values(); !slices.Equal(got, []string{"a2"}) {
 		t.Errorf("after the restore: %v", got)
 	}
@@ -127,7 +127,7 @@ func TestR03SavepointPrintsItsPath(t *testing.T) {
 
 func TestSavepointAsJSON(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
+	l := m.start(local.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
 	var doc outcome
 	read := func(r result) {
 		t.Helper()
@@ -159,7 +159,7 @@ func TestSavepointAsJSON(t *testing.T) {
 // Without a directory the request is refused, the job keeps running, and a second call succeeds.
 func TestR01NoDirectory(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	m.weir("savepoint", "test").want(t, exitFailed, "savepoint of job test: no savepoint directory")
 	m.weir("stop", "test").want(t, exitFailed, "no savepoint directory", "Pass --savepoint DIR",
 		"only if it has a checkpoint directory")
@@ -184,7 +184,7 @@ func TestR01NoDirectory(t *testing.T) {
 // After a stop with a savepoint, a restart resumes from that savepoint.
 func TestStop(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	r := m.weir("stop", "test", "--savepoint", filepath.Join(m.dir, "saved"))
 	r.want(t, exitDone, "Job test: no single event time", `sink "out" has published a result at`)
 	l.wantEnd(nil)
@@ -198,7 +198,7 @@ func TestStop(t *testing.T) {
 		t.Errorf("checkpoints %v, %v", left, err)
 	}
 	m.gate.Open()
-	m.start(embedded.Options{}).wantEnd(nil)
+	m.start(local.Options{}).wantEnd(nil)
 	if got := m.out.Values(); !slices.Equal(got, []string{"a1", "a2"}) {
 		t.Errorf("output %v", got)
 	}
@@ -206,7 +206,7 @@ func TestStop(t *testing.T) {
 
 func TestStopWithDrain(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
+	l := m.start(local.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
 	r := m.weir("stop", "test", "--drain")
 	r.want(t, exitDone, "only a stop without --drain")
 	l.wantEnd(nil)
@@ -222,18 +222,18 @@ func TestStopWithDrain(t *testing.T) {
 
 func TestCancel(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	m.weir("cancel", "test").want(t, exitDone, "Job test is CANCELED.")
 	l.wantEnd(context.Canceled)
 	m.weir("cancel", "test").want(t, exitFailed, "no job is running on this machine")
-	l = m.start(embedded.Options{})
+	l = m.start(local.Options{})
 	m.weir("cancel", "test", "--output", "json", "--detached").want(t, exitDone, `"state": "CANCELLING"`)
 	l.wantEnd(context.Canceled)
 }
 
 func TestDispose(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
+	l := m.start(local.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
 	take := func(command ...string) string {
 		t.Helper()
 		r := m.weir(command...)
@@ -260,7 +260,7 @@ func TestDispose(t *testing.T) {
 	expect.Symlink(t, filepath.Dir(last), link)
 	linked := filepath.Join(link, filepath.Base(last))
 	m.weir("savepoint", "--dispose", linked).want(t, exitFailed, linked+" is not deleted: a restart of job test resumes from it")
-	m.start(embedded.Options{})
+	m.start(local.Options{})
 	for _, path := range []string{last, linked} {
 		m.weir("savepoint", "--dispose", path).want(t, exitFailed, "the running job test was restored from it and has completed no checkpoint since, so a restart needs it")
 	}
@@ -274,7 +274,7 @@ func TestDispose(t *testing.T) {
 func TestDisposeWithoutTheJob(t *testing.T) {
 	m := newMachine(t)
 	saved := filepath.Join(t.TempDir(), "saved")
-	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: saved}})
+	l := m.start(local.Options{Checkpoint: checkpoint.Options{SavepointDir: saved}})
 	r := m.weir("stop", "test")
 	r.want(t, exitDone)
 	l.wantEnd(nil)
@@ -309,7 +309,7 @@ func TestWrongUseOfJobCommands(t *testing.T) {
 // If the wait is interrupted, the operation continues and the error shows how to wait again.
 func TestInterruptedWait(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
+	l := m.start(local.Options{Checkpoint: checkpoint.Options{SavepointDir: filepath.Join(m.dir, "saved")}})
 	all, err := (&Program{RuntimeDirs: []string{m.run}}).jobs(t.Context(), addressFlag{})
 	if err != nil || len(all) != 1 {
 		t.Fatalf("found %v, %v", all, err)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 // ask sends a request to the job and decodes the answer into doc.
@@ -55,13 +55,13 @@ func (l *live) disposeOverREST(path string) string {
 func TestRESTDisposalKeepsWhatAnotherJobNeeds(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	writer := m.start(embedded.Options{})
+	writer := m.start(local.Options{})
 	path, err := writer.job.StopWithSavepoint(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	writer.wantEnd(nil)
-	in := func(dir string) embedded.Options { return embedded.Options{Checkpoint: checkpoint.Options{Dir: dir}} }
+	in := func(dir string) local.Options { return local.Options{Checkpoint: checkpoint.Options{Dir: dir}} }
 	shared := t.TempDir()
 	asked := m.start(in(shared))
 	refused := func(why string) {

@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -82,7 +82,7 @@ func buildWaitingJob(j *stream.Job, gate *jobtest.Gate) {
 func TestInspectExplainsAKeyOfARealJob(t *testing.T) {
 	// The times of arrival differ between runs.
 	wallClock := regexp.MustCompile(`20\d\d-\S+:\d\d(\.\d+)?Z on the wall clock`)
-	for _, backend := range []embedded.Backend{embedded.Heap, embedded.LSM} {
+	for _, backend := range []local.Backend{local.Heap, local.LSM} {
 		got := sentences(t, suspendedWith(t, backend, buildWaitingJob), "k")
 		if !strings.Contains(got, "fires at 2069-12-07T00:00:00Z on the wall clock") {
 			t.Errorf("the window on the wall clock is missing:\n%s", got)

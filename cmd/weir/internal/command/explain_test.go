@@ -88,7 +88,7 @@ func TestEachLineOfJSONStaysAnEntry(t *testing.T) {
 func TestInspectNamesWhatItCannotSearchForAKey(t *testing.T) {
 	r := weir(t, "", "inspect", internalDir+"operator/async/testdata/waiting1/heap", "--key", "4711")
 	r.want(t, exitDone, "Operator lookup: its queue of calls has 10 records", "No operator has state", "weir status")
-	weir(t, "", "inspect", "../../../../runner/embedded/testdata/golden/metadata2-operator-state/chk-1", "--key", "k1").
+	weir(t, "", "inspect", "../../../../internal/host/local/testdata/golden/metadata2-operator-state/chk-1", "--key", "k1").
 		want(t, exitDone, `holds nothing for this key; its raw state "counts" is not searched`)
 }
 

@@ -22,8 +22,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	keyed "github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -200,10 +200,10 @@ func suspended(t *testing.T, build func(*stream.Job, *jobtest.Gate)) string {
 	return suspendedWith(t, "", build)
 }
 
-func suspendedWith(t *testing.T, backend embedded.Backend, build func(*stream.Job, *jobtest.Gate)) string {
+func suspendedWith(t *testing.T, backend local.Backend, build func(*stream.Job, *jobtest.Gate)) string {
 	t.Helper()
 	dir, gate := t.TempDir(), jobtest.NewGate()
-	o := embedded.Options{Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}, Parallelism: 2}
+	o := local.Options{Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}, Parallelism: 2}
 	o.StateBackend = backend
 	j := jobtest.Job(t, o, func(j *stream.Job) { build(j, gate) })
 	done := make(chan error, 1)

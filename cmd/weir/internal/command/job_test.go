@@ -16,10 +16,10 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner/embedded"
 	keyed "github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -41,7 +41,7 @@ func (c *counter) Process(ctx *stream.Ctx[string, string], v string) error {
 // live is a running job that serves HTTP and is registered for discovery, as under runner.Main.
 type live struct {
 	*testing.T
-	job  *embedded.Job
+	job  *local.Job
 	id   string
 	url  string
 	out  *collect.Sink[string]
@@ -66,9 +66,9 @@ func newMachine(t *testing.T) *machine {
 }
 
 // start starts the job and waits until it runs.
-func (m *machine) start(o embedded.Options) *live {
+func (m *machine) start(o local.Options) *live {
 	m.Helper()
-	l, started := m.launch(o, embedded.Started)
+	l, started := m.launch(o, local.Started)
 	select {
 	case <-started:
 	case err := <-l.done:
@@ -81,13 +81,13 @@ func (m *machine) start(o embedded.Options) *live {
 func (m *machine) standby() *live {
 	m.Helper()
 	expect.SkipWithoutLocks(m)
-	l, waiting := m.launch(embedded.Options{Standby: true}, embedded.StandingBy)
+	l, waiting := m.launch(local.Options{Standby: true}, local.StandingBy)
 	<-waiting
 	return l
 }
 
 // launch starts the job. happened is closed at the first event of the given kind.
-func (m *machine) launch(o embedded.Options, kind embedded.EventKind) (l *live, happened <-chan struct{}) {
+func (m *machine) launch(o local.Options, kind local.EventKind) (l *live, happened <-chan struct{}) {
 	m.Helper()
 	o.Checkpoint.Interval = 10_000 * time.Hour
 	if o.Checkpoint.Dir == "" {
@@ -96,7 +96,7 @@ func (m *machine) launch(o embedded.Options, kind embedded.EventKind) (l *live, 
 	o.Restart = checkpoint.None{}
 	l = &live{T: m.T, done: make(chan error, 1), out: m.out, ended: make(chan struct{})}
 	started := make(chan struct{})
-	o.OnEvent = func(e embedded.Event) {
+	o.OnEvent = func(e local.Event) {
 		if e.Kind == kind {
 			close(started)
 		}

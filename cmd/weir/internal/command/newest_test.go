@@ -9,14 +9,14 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 )
 
 func TestInspectTakesTheNewestSnapshotOfAJob(t *testing.T) {
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	job := filepath.Join(m.dir, "test")
 	m.weir("inspect", job).want(t, exitFailed, "job test has no snapshot that a restart would restore", "weir checkpoints "+job)
 	_, err := savepoint.Open(t.Context(), job)
@@ -42,7 +42,7 @@ func TestInspectTakesTheNewestSnapshotOfAJob(t *testing.T) {
 
 	n := newMachine(t)
 	n.gate.Open()
-	n.start(embedded.Options{RestorePath: saved}).wantEnd(nil)
+	n.start(local.Options{RestorePath: saved}).wantEnd(nil)
 	n.weir("inspect", n.dir).want(t, exitDone, "Final snapshot", "the last snapshot of job test, which has finished")
 }
 

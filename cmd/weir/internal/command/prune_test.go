@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 func (l *live) takeCheckpoints(n int) {
@@ -43,7 +43,7 @@ func (m *machine) wantFiles(pattern string, want int) {
 // deploy runs the job five times, each from the savepoint of the run before. It returns the log of the last run.
 func (m *machine) deploy(claim bool) string {
 	var log bytes.Buffer
-	o := embedded.Options{
+	o := local.Options{
 		Checkpoint: checkpoint.Options{Retained: 3, Incremental: true},
 		Logger:     slog.New(slog.NewTextHandler(&log, nil)),
 	}
@@ -67,7 +67,7 @@ func TestDeploymentsLeaveCheckpointsThatPruneDeletes(t *testing.T) {
 	m.weir("checkpoints", m.dir, "--output", "json").want(t, exitDone, `"leftover": true`)
 	m.wantFiles("chk-*", 15)
 
-	running := m.start(embedded.Options{Checkpoint: checkpoint.Options{Incremental: true}})
+	running := m.start(local.Options{Checkpoint: checkpoint.Options{Incremental: true}})
 	pruned := m.weir("checkpoints", m.dir, "--prune")
 	pruned.want(t, exitDone, "deleted 12 leftover checkpoints")
 	pruned.wantNot(t, "kept", " 0 shared files")
@@ -80,7 +80,7 @@ func TestDeploymentsLeaveCheckpointsThatPruneDeletes(t *testing.T) {
 	running.end()
 	<-running.ended
 	m.gate.Open()
-	m.start(embedded.Options{}).wantEnd(nil)
+	m.start(local.Options{}).wantEnd(nil)
 	if got := m.out.Values(); len(got) != 2 || len(slices.Compact(got)) != 2 {
 		t.Errorf("the job has written %q, want two different counts", got)
 	}
@@ -100,11 +100,11 @@ func TestDeploymentsThatClaimLeaveNothing(t *testing.T) {
 func TestPruneAfterAStopAndAFreshStart(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	<-m.gate.Reached()
 	l.takeCheckpoints(1)
 	l.stopWithSavepoint()
-	m.start(embedded.Options{Fresh: true}).takeCheckpoints(1)
+	m.start(local.Options{Fresh: true}).takeCheckpoints(1)
 	m.weir("checkpoints", m.dir, "--prune").want(t, exitDone, "deleted 1 leftover checkpoint ")
 }
 
@@ -112,12 +112,12 @@ func TestPruneKeepsWhatAnotherJobNeeds(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	for _, fresh := range []bool{false, true} {
-		l := m.start(embedded.Options{Fresh: fresh})
+		l := m.start(local.Options{Fresh: fresh})
 		l.job.Suspend() // The final snapshot has a commit marker, so another job can restore it.
 		l.wantEnd(nil)
 	}
 	leftover, elsewhere := filepath.Join(m.dir, "test", "chk-1"), t.TempDir()
-	reader := m.start(embedded.Options{RestorePath: leftover, Checkpoint: checkpoint.Options{Dir: elsewhere}})
+	reader := m.start(local.Options{RestorePath: leftover, Checkpoint: checkpoint.Options{Dir: elsewhere}})
 	m.weir("checkpoints", m.dir, "--prune").want(t, exitDone, "the running job test was restored from it")
 	weir(t, "", "checkpoints", m.dir, "--prune", "--address", reader.url).want(t, exitDone, "the running job test")
 

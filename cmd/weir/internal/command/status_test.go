@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/internal/host/local"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -166,13 +166,13 @@ func TestStatusEscapesTextOfTheJob(t *testing.T) {
 func TestStatusOfRunningJobs(t *testing.T) {
 	m := newMachine(t)
 	m.weir("status").want(t, exitFailed, "no job is running on this machine", "--address HOST:PORT")
-	l := m.start(embedded.Options{})
+	l := m.start(local.Options{})
 	m.weir("status").want(t, exitDone, "Job test is ", l.url)
 	m.weir("status", "nobody").want(t, exitFailed, "job nobody is not running", l.id)
 	standby := m.standby()
 	m.weir("status", "test").want(t, exitDone, l.url)
 	m.weir("status", standby.id).want(t, exitDone, "Standing by", standby.url)
-	other := m.start(embedded.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir()}})
+	other := m.start(local.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir()}})
 	m.weir("status").want(t, exitDone, l.id[:8], standby.id[:8]+"  Standing by", other.id[:8])
 	m.weir("status", "test").want(t, exitFailed, "3 running jobs match test")
 	m.weir("status", "a", "b").want(t, exitUsage, `unexpected argument "b"`)

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
-	"github.com/weirstream/weir/runner/embedded"
 )
 
 // remote sets up a weir command that supports the storage test://.
@@ -99,7 +99,7 @@ func TestCheckpointsAtURLs(t *testing.T) {
 func TestDisposeAtURLs(t *testing.T) {
 	m, r := newMachine(t), &remote{T: t}
 	r.Wrap = func(b storage.Blobs) storage.Blobs { return storagetest.NewFaulty(b) }
-	o := embedded.Options{Schemes: []storage.Scheme{&r.Scheme}, Checkpoint: checkpoint.Options{Dir: "test://jobs/weir"}}
+	o := local.Options{Schemes: []storage.Scheme{&r.Scheme}, Checkpoint: checkpoint.Options{Dir: "test://jobs/weir"}}
 	weir := func(args ...string) result {
 		t.Helper()
 		return run(t, Program{Storages: o.Schemes, RuntimeDirs: []string{m.run}}, "", args...)
