@@ -14,8 +14,8 @@ import (
 type Field[In, R any] struct {
 	part *fieldPart
 	add  func(acc erased.Ref, in In) error
-	// variant returns the same field with a variant of its aggregator.
-	variant func(variant) Field[In, R]
+	// forRows returns the same field for table.GroupBy; see rows.go.
+	forRows func() Field[In, R]
 }
 
 // Into assigns the result of a to a field of R, for Fields. field must return the address of that
@@ -78,7 +78,7 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 	}
 	return Field[In, R]{
 		part: p, add: add,
-		variant: func(of variant) Field[In, R] { return newField(field, of(a).(Aggregator[In, Acc, Out]), assign) },
+		forRows: func() Field[In, R] { return newField(field, forRows(a), assign) },
 	}
 }
 
@@ -106,16 +106,16 @@ func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	a.set = newFieldSet(reflect.TypeFor[R](), parts)
 	for _, m := range a.set.members {
 		a.adds = append(a.adds, fields[m.argument].add)
-		a.variants = append(a.variants, fields[m.argument].variant)
+		a.forRows = append(a.forRows, fields[m.argument].forRows)
 	}
 	return a
 }
 
 type fieldsAggregator[In, R any] struct {
 	set *fieldSet
-	// adds and variants are in the order of set.members.
-	adds     []func(acc erased.Ref, in In) error
-	variants []func(variant) Field[In, R]
+	// adds and forRows are in the order of set.members.
+	adds    []func(acc erased.Ref, in In) error
+	forRows []func() Field[In, R]
 }
 
 func (a *fieldsAggregator[In, R]) Err() error                     { return a.set.err }

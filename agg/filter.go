@@ -5,7 +5,6 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accschema"
-	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/retract"
 )
 
@@ -59,21 +58,13 @@ func (f *filter[In, Acc, Out]) Merge(acc, other *Acc) error { return f.inner.Mer
 func (f *filter[In, Acc, Out]) Kind() string                { return f.inner.Kind() }
 func (f *filter[In, Acc, Out]) Skipped(acc *Acc) int64      { return Skipped(f.inner, acc) }
 func (f *filter[In, Acc, Out]) Commutative() bool           { return commutative(f.inner) }
-func (f *filter[In, Acc, Out]) ForRows() any                { return f.withInner(forRows) }
+func (f *filter[In, Acc, Out]) ForRows() any                { return Filter(forRows(f.inner), f.keep) }
 
 func (f *filter[In, Acc, Out]) Err() error {
 	if f.keep == nil {
 		return errors.Join(errNoCondition, Err(f.inner))
 	}
 	return Err(f.inner)
-}
-
-func (f *filter[In, Acc, Out]) Recoded(replace anycodec.Recoder) any {
-	return f.withInner(recoding(replace))
-}
-
-func (f *filter[In, Acc, Out]) withInner(of variant) any {
-	return Filter(of(f.inner).(Aggregator[In, Acc, Out]), f.keep)
 }
 
 func (f *filter[In, Acc, Out]) Remainder(err error) func(erased.Ref) { return remainder(f.inner, err) }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/state/accformat"
-	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
 // First keeps the record with the earliest time, in whatever order the records arrive. Times are compared as instants,
@@ -47,7 +46,3 @@ func (b byTime[T]) Result(acc *[]byte) (record T, ok bool) {
 }
 
 func (b byTime[T]) ForRows() any { return byTime[T]{b.ranking.ForRows().(*ranking[T])} }
-
-func (b byTime[T]) Recoded(replace anycodec.Recoder) any {
-	return byTime[T]{b.ranking.Recoded(replace).(*ranking[T])}
-}

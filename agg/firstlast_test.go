@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -21,8 +20,7 @@ func TestFirstAndLastIgnoreTheOrderOfArrival(t *testing.T) {
 	}
 	r := rand.New(rand.NewPCG(1, 1))
 	for want, plain := range map[click]aggregator{{"a", 0, 0}: agg.First(at), {"a", 5, 0}: agg.Last(at)} {
-		same := func(c *anycodec.Codec) *anycodec.Codec { return c }
-		variants := []any{plain, plain.(interface{ ForRows() any }).ForRows(), anycodec.Recode(plain, same)}
+		variants := []any{plain, plain.(interface{ ForRows() any }).ForRows()}
 		for round := range 30 {
 			a := variants[round%len(variants)].(aggregator)
 			var parts [2][]byte

@@ -32,7 +32,7 @@ import (
 // as a pointer to a zero struct; give the field a name if nil has a meaning.
 //
 // State and aggregators do not use this encoding where it would change a value, as JSON and Time do, even if
-// they are given this codec. They store such a type field by field, unless the job keeps JSON; see docs/reference/state-types.md.
+// they are given this codec. They store such a type field by field; see docs/reference/state-types.md.
 //
 // For returns an error if part of a value would be lost: unexported struct fields, interfaces,
 // channels or functions. Give such types a custom codec, or omit the field deliberately with the

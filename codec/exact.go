@@ -6,6 +6,7 @@ package codec
 import (
 	"cmp"
 	"reflect"
+	"strings"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
@@ -113,7 +114,7 @@ func (c *coder) resolveDefault(stored Format) (decoder, []change.Note, error) {
 	switch base := c.layout.Form.Base; {
 	case c.replaced != nil && c.replaced.lossyFor(stored) != nil:
 	case stored.ID == "json" && stored.Version == 1:
-		return c.storedJSON(), nil, nil
+		return c.storedJSON(), c.leavesJSON(), nil
 	case c.typ == timeType && stored == Format{ID: Time().Format().ID, Version: 1}:
 		stored.Size = timeSize // The formats of lists and maps omit the size of their elements.
 	case (base == schema.JSONBase || base == schema.NoBase || base == schema.MessageJSONBase) && hasFields(stored):
@@ -148,6 +149,18 @@ func (c *coder) storedJSON() decoder {
 		return decode
 	}
 	return checkedJSON(c.typ, decode)
+}
+
+// leavesJSON returns a note if a program can notice that its values no longer pass through JSON. The stored values
+// lose nothing.
+func (c *coder) leavesJSON() []change.Note {
+	effects := c.layout.AlteredByJSON()
+	if len(effects) == 0 || !c.layout.Form.ContinuesJSON() {
+		return nil
+	}
+	return []change.Note{change.Caution.Notef("it was stored as JSON, which %s, and is now stored field by field, without that effect; "+
+		`if the job relies on it, pass codec.JSON[%v]() to state.Codec or stream.RecordCodec before the job runs, or tag a hidden field json:"-" avro:"-"`,
+		strings.Join(effects, " and "), c.typ)}
 }
 
 // checkedJSON makes a decoder of JSON fail where it would change a value.

@@ -146,7 +146,6 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	hasEnd := g.ScheduledRun || isBounded(g)
 	g.FailsIfInterrupted = hasEnd && config.Get[bool](values, config.FailIfInterrupted)
 	g.SetDecimalForm(j.text(jobcontext.DecimalFormKey))
-	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
 	g.CommitPace = j.text(config.CommitPace)
 	g.DiscardLabel = j.text(snapshot.DiscardEventTimeKey)
 	g.StateRequired = config.Get[bool](values, config.StateRequired) && !j.isDryRun()

@@ -86,7 +86,7 @@ func declareNew[S any](w *Writer, operator string, newS func(*state.Registry) S)
 	if _, err := w.find(operator); err == nil {
 		return nil, fmt.Errorf("operator %q already exists: change it with Edit, or Drop it first", operator)
 	}
-	return declare(&w.meta, operator, newS)
+	return declare(operator, newS)
 }
 
 func (w *Writer) add(operator string) *plannedOperator {
@@ -137,7 +137,7 @@ func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Regi
 	if p.write != nil {
 		return fmt.Errorf("operator %q has already been bootstrapped or edited", operator)
 	}
-	d, err := declare(&w.meta, operator, newS, p.op.States...)
+	d, err := declare(operator, newS, p.op.States...)
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func EditUnkeyed[S any](w *Writer, operator string, newS func(*state.Registry) S
 	if p.unkeyed != nil || p.stored == "" {
 		return fmt.Errorf("operator %q has already been bootstrapped or edited", operator)
 	}
-	d, err := declare(&w.meta, operator, newS)
+	d, err := declare(operator, newS)
 	if err != nil {
 		return err
 	}

@@ -45,13 +45,12 @@ type declared[S any] struct {
 
 // declare runs the constructor once to collect its state declarations. stored describes the keyed states
 // that the snapshot m holds.
-func declare[S any](m *snapshot.Metadata, operator string, newS func(*state.Registry) S, stored ...snapshot.State) (*declared[S], error) {
+func declare[S any](operator string, newS func(*state.Registry) S, stored ...snapshot.State) (*declared[S], error) {
 	if newS == nil {
 		return nil, fmt.Errorf("operator %q: the constructor is nil", operator)
 	}
 	d := &declared[S]{operator, state.NewRegistry(operator), newS}
 	(*cell.Registry)(d.reg).SetStored(stored...)
-	(*cell.Registry)(d.reg).SetJSONForm(m.StoredJSONForm())
 	newS(d.reg)
 	return d, d.reg.Err()
 }
@@ -172,7 +171,7 @@ func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string
 	if err != nil {
 		return err
 	}
-	d, err := declare(s.meta, operator, newS, op.States...)
+	d, err := declare(operator, newS, op.States...)
 	if err != nil {
 		return err
 	}
@@ -246,7 +245,7 @@ func EachUnkeyed[S any](s *Snapshot, operator string, newS func(*state.Registry)
 	if err != nil {
 		return err
 	}
-	d, err := declare(s.meta, operator, newS)
+	d, err := declare(operator, newS)
 	if err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ func New(job string, maxParallelism int) *Writer {
 	}
 	w := &Writer{max: maxParallelism, now: time.Now}
 	w.meta = snapshot.Metadata{
-		Job: job, Weir: buildinfo.Read().Weir, Release: snapshot.Release, JSONForm: snapshot.FormExact,
+		Job: job, Weir: buildinfo.Read().Weir, Release: snapshot.Release,
 		Lineage: strings.ToLower(rand.Text()[:16]), Attempt: 1, ID: 1, KeyHash: keygroup.HashName,
 	}
 	return w
@@ -85,7 +85,6 @@ func New(job string, maxParallelism int) *Writer {
 func From(s *Snapshot) *Writer {
 	w := &Writer{from: s, meta: *s.meta, max: DefaultMaxParallelism, now: time.Now}
 	w.meta.Weir, w.meta.Deletes = buildinfo.Read().Weir, nil
-	w.meta.JSONForm = s.meta.StoredJSONForm()
 	w.meta.Release = max(w.meta.Release, snapshot.Release) // The savepoint has state of both writers.
 	for i := range s.meta.Operators {
 		op := s.meta.Operators[i]

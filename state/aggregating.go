@@ -40,7 +40,6 @@ type aggregate[In, Acc, Out any] struct {
 // can have. The Codec option is not allowed.
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
-	a, _ = r.core().DeclareAggregator(a).(agg.Aggregator[In, Acc, Out]) // init reports a nil aggregator.
 	c := &aggregate[In, Acc, Out]{base: cell.NewAccumulator(r.core(), name, o), agg: a}
 	r.core().Declare(c.base.Field, o, func() error { return c.init(o) })
 	return Aggregating[In, Acc, Out]{c}

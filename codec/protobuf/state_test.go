@@ -5,6 +5,7 @@ package protobuf_test
 // These tests cover the messages that state stores without a codec.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -214,7 +215,7 @@ func gainsMessage[Old any](t *testing.T, old Old) {
 	}
 	before, after := anycodec.TypeOf[Old](), anycodec.TypeOf[now]()
 	for from, to := range map[*anycodec.Codec]*anycodec.Codec{
-		inState[Old](t): inState[now](t), inState[Old](t).InJSON(): inState[now](t).InJSON(), before.Row(): after.Row(),
+		inState[Old](t): inState[now](t), cmp.Or(inState[Old](t).Replaced, inState[Old](t)): inState[now](t), before.Row(): after.Row(),
 	} {
 		got, err := restore[now](to, from.Format, encode(t, from, old))
 		if err != nil || got.Fleet != "blue" || got.At.Unix() != 7 || got.Name != nil {

@@ -48,13 +48,13 @@ func TestGoldenMessagesWithJSONMethods(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", text, wire)
 	}
 	lines := strings.Split(string(golden.File(t, "testdata/state-json-v1.txt", nil))+string(wire), "\n")
-	if got := state.InJSON().Format.Schema; got != lines[0] || state.DefaultFormat().Schema != lines[0] {
-		t.Errorf("a job whose form is JSON has the schema %s, want %s", got, lines[0])
+	if got := state.DefaultFormat().Schema; got != lines[0] {
+		t.Errorf("the replaced codec has the schema %s, want %s", got, lines[0])
 	}
 	for i := 0; i < 8; i += 2 {
 		src, err := hex.DecodeString(lines[i+1])
 		expect.NoError(t, err)
-		for _, c := range []*anycodec.Codec{state, state.InJSON(), rows} {
+		for _, c := range []*anycodec.Codec{state, rows} {
 			got, err := restore[booking](c, codec.Format{ID: "avro", Version: 1, Schema: lines[i]}, src)
 			if err != nil || !same(got, booked()) {
 				t.Errorf("line %d: got %v, %v, want %v", i+1, got, err, booked())
@@ -85,21 +85,19 @@ func TestMessageWithJSONMethodsKeepsWhatJSONLoses(t *testing.T) {
 
 func TestStoredJSONWarnsOfDroppedMembers(t *testing.T) {
 	wire := inState[booking](t)
-	old := wire.InJSON()
+	old := wire.Replaced
 	src := encode(t, old, booked())
-	for _, c := range []*anycodec.Codec{wire, old} {
-		log := captureLog(t)
-		decode, notes, err := c.Resolve(old.Format)
-		expect.NoError(t, err)
-		if c == wire && (len(notes) != 1 || notes[0].Kind != change.Caution || !strings.Contains(notes[0].Text, "Ticket")) {
-			t.Errorf("the notes are %v", notes)
-		}
-		for _, name := range []string{"owner", "buyer", "buyer"} {
-			expect.NoError(t, decode(bytes.Replace(src, []byte("owner"), []byte(name), 1), erased.RefTo(new(booking))))
-		}
-		if got := log.String(); strings.Count(got, "is dropped") != 1 || !strings.Contains(got, "buyer") {
-			t.Errorf("the log is %q", got)
-		}
+	log := captureLog(t)
+	decode, notes, err := wire.Resolve(old.Format)
+	expect.NoError(t, err)
+	if len(notes) != 1 || notes[0].Kind != change.Caution || !strings.Contains(notes[0].Text, "Ticket") {
+		t.Errorf("the notes are %v", notes)
+	}
+	for _, name := range []string{"owner", "buyer", "buyer"} {
+		expect.NoError(t, decode(bytes.Replace(src, []byte("owner"), []byte(name), 1), erased.RefTo(new(booking))))
+	}
+	if got := log.String(); strings.Count(got, "is dropped") != 1 || !strings.Contains(got, "buyer") {
+		t.Errorf("the log is %q", got)
 	}
 }
 
@@ -126,7 +124,7 @@ func TestUnconvertedAccumulatorsAreReadInBothForms(t *testing.T) {
 func readsBothForms[T any](t *testing.T, want T) {
 	t.Helper()
 	c := inState[T](t)
-	for _, writer := range []*anycodec.Codec{c, c.InJSON()} {
+	for _, writer := range []*anycodec.Codec{c, c.Replaced} {
 		var got T
 		if err := c.ReadingReplaced().Decode(encode(t, writer, want), erased.RefTo(&got)); err != nil || !same(got, want) {
 			t.Errorf("got %v, %v, want %v", got, err, want)

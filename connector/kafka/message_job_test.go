@@ -54,7 +54,7 @@ func describe(records []*kgo.Record) (lines []string) {
 
 // passThroughState sends records through an encoded shuffle, the state of one backend, a savepoint, the state of
 // another backend, and a sink of each delivery.
-func passThroughState[V any](t *testing.T, values codec.Codec[V], value []byte, form, first, second string) {
+func passThroughState[V any](t *testing.T, values codec.Codec[V], value []byte, first, second string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	broker, outputs := kafkatest.Start(t), []string{"plain", "exact", "logged"}
@@ -95,7 +95,6 @@ func passThroughState[V any](t *testing.T, values codec.Codec[V], value []byte, 
 		runner.WithOption("execution.checkpointing.interval", "1 s"),
 		runner.WithOption("parallelism.default", "2"),
 		runner.WithOption("pipeline.check-wire", "true"),
-		runner.WithOption("state.json-form", form),
 	}
 	job, err := runner.Start(ctx, "hold", build, append(common, runner.WithOption("state.backend.type", first))...)
 	expect.NoError(t, err)
@@ -129,16 +128,12 @@ func passThroughState[V any](t *testing.T, values codec.Codec[V], value []byte, 
 func TestMessagesSurviveState(t *testing.T) {
 	t.Parallel()
 	order := []byte(`{"ID":"a","Amount":7,"At":"2026-01-01T12:00:00+02:00"}`)
-	t.Run("exact form", func(t *testing.T) {
+	t.Run("struct", func(t *testing.T) {
 		t.Parallel()
-		passThroughState(t, codec.JSON[Order](), order, "exact", "heap", "lsm")
-	})
-	t.Run("JSON form", func(t *testing.T) {
-		t.Parallel()
-		passThroughState(t, codec.JSON[Order](), order, "json", "lsm", "heap")
+		passThroughState(t, codec.JSON[Order](), order, "heap", "lsm")
 	})
 	t.Run("empty Protobuf message", func(t *testing.T) {
 		t.Parallel()
-		passThroughState(t, protobuf.For(&wrapperspb.StringValue{}), []byte{}, "exact", "lsm", "heap")
+		passThroughState(t, protobuf.For(&wrapperspb.StringValue{}), []byte{}, "lsm", "heap")
 	})
 }

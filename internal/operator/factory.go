@@ -3,14 +3,11 @@ package operator
 import (
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/weirstream/weir/internal/base/change"
-	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -34,9 +31,6 @@ type Factory struct {
 	newOperator func() Stateful
 	// evolution is nil for a function of the user.
 	evolution *Evolution
-	// inJSON returns the factory for snapshot.FormJSON. If that is another factory, its field exact points back.
-	inJSON func() *Factory
-	exact  *Factory
 }
 
 // A host treats stored state as unclaimed if the factory lacks one of these interfaces.
@@ -46,7 +40,6 @@ var _ interface {
 	stage.RestoreNoter
 	stage.StateDeclarer
 	liveread.Factory
-	graph.JSONFormer
 } = (*Factory)(nil)
 
 // NewFactory returns the factory of an operator whose main output has records of the type out. keys is nil
@@ -54,24 +47,17 @@ var _ interface {
 // factory is usable even if there is an error, which names the operator.
 func NewFactory(id string, keys *KeyType, out *erased.Type, newOperator func() Stateful) (*Factory, error) {
 	f := &Factory{id: id, keys: keys, out: out, sides: map[string]*erased.Type{}, newOperator: newOperator}
-	f.inJSON = sync.OnceValue(f.declareInJSON)
-	err := f.declareStates(snapshot.FormExact)
+	f.declared = state.NewRegistry(id)
+	probe := f.newStateful()
+	probe.unkeyed().Registry = f.declared
+	var err error
+	if f.states, err = probe.DeclareStates(f.declared); err != nil {
+		err = fmt.Errorf("operator %q: %w", id, err)
+	}
 	if keys != nil {
 		f.Reads = keys.newTarget(f.states.fields)
 	}
-	return f, err
-}
-
-// declareStates sets f.declared and f.states.
-func (f *Factory) declareStates(form snapshot.JSONForm) (err error) {
-	f.declared = state.NewRegistry(f.id)
-	(*cell.Registry)(f.declared).SetJSONForm(form)
-	probe := f.newStateful()
-	probe.unkeyed().Registry = f.declared
-	if f.states, err = probe.DeclareStates(f.declared); err != nil {
-		err = fmt.Errorf("operator %q: %w", f.id, err)
-	}
-	return errors.Join(f.declared.Err(), err)
+	return f, errors.Join(f.declared.Err(), err)
 }
 
 func (f *Factory) newStateful() Stateful {

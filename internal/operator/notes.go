@@ -91,7 +91,7 @@ func (f *Factory) JSONMembers() map[string][]string {
 // Warnings names the parts of the stored types that may change, for graph.Graph.Warnings.
 func (f *Factory) Warnings() (warnings []string) {
 	for _, field := range f.states.all() {
-		if field.Format.ID == "json" && field.Type != nil && !slices.Contains(f.jsonStates(), field.Name) {
+		if field.Format.ID == "json" && field.Type != nil {
 			warnings = append(warnings, exact.JSONWarnings(field.Type)...)
 		}
 	}

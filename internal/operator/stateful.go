@@ -13,7 +13,6 @@ type Stateful interface {
 	stage.Operator
 	// DeclareStates declares the operator's states in r. It is called once when the job is built, on an
 	// operator that has no Context and is never opened, and once in each subtask, by the Open of the kit.
-	// Factory.InJSON may repeat the first call.
 	DeclareStates(r *state.Registry) (States, error)
 	unkeyed() *Unkeyed
 }

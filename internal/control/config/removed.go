@@ -7,6 +7,8 @@ import "fmt"
 var removedKeys = map[string]string{
 	"execution.restart-resolves-start": "delete it; a restart skips no records, so enable checkpoints " +
 		"with --checkpoint-dir if it should resume where the job was instead of repeating its input",
+	"state.json-form": "delete it; state is stored field by field, and a restore converts stored JSON. If a state relies on its json tags " +
+		"or JSON methods, give it state.Codec(codec.JSON[T]()), or give its operator stream.RecordCodec(codec.JSON[T]())",
 }
 
 // removedKeyError returns the error for setting a removed key, or nil if key was never removed.

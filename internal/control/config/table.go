@@ -221,8 +221,6 @@ var options = append([]*Option{
 		Help: "Local directory of the lsm backend. Jobs may share it: each creates a private folder there. Files left by a killed process are removed at the next start."},
 	{Key: EraseWithin, Kind: duration(time.Second), Default: "168 h",
 		Help: "Time within which a cleared, overwritten or expired value leaves the checkpoints, the local copy and the files of lsm. The default is seven days. A job rewrites its shared files gradually, four to seven times within this time, and retains no earlier checkpoint that is older than half of it."},
-	{Key: snapshot.JSONFormKey, VariableYields: true, Kind: choice(string(snapshot.FormExact), string(snapshot.FormJSON)), DefaultText: "the form of the restored state, or exact",
-		Help: "How state outside tables stores a type for which codec.For writes JSON. exact stores it field by field. json applies its json tags and JSON methods. A restore converts state of the other form."},
 
 	{Key: RestartType, Kind: choice(RestartNone, "off=none", "disable=none", RestartFixed, "fixeddelay="+RestartFixed, RestartFailureRate, "failurerate="+RestartFailureRate,
 		RestartExponential, "exponentialdelay="+RestartExponential),

@@ -2,7 +2,7 @@
 // encoding of codec.For would change a value; docs/internals/format/rows.md specifies it.
 //
 // The package encodes nothing. The reference encoder of package codec and the fast path in package avroplan
-// both follow the Layout that Of returns. AlteredByJSON describes what a job gives up if it keeps JSON.
+// both follow the Layout that Of returns. Layout.AlteredByJSON describes what changes for a type that was stored as JSON.
 //
 // # Invariants
 //

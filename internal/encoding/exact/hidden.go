@@ -100,11 +100,11 @@ func (h Hidden) warning() string {
 	field := "the hidden field " + h.Path
 	switch h.Use {
 	case hiddenStored:
-		return field + ` is stored in state and in snapshots despite its tag json:"-", unless the job keeps JSON; add the tag avro:"-" if it holds a secret, or give it a name in an avro tag to confirm`
+		return field + ` is stored in state and in snapshots despite its tag json:"-"; add the tag avro:"-" if it holds a secret, or give it a name in an avro tag to confirm`
 	case hiddenInJSON:
 		return field + " is omitted from state unless JSON methods restore it, because only JSON can store the enclosing type"
 	case hiddenUnmasked:
-		return h.Path + ` is stored whole in state and in snapshots, without its marshaler, unless the job keeps JSON; if that method hides a secret, give the secret's field the tag json:"-" avro:"-"`
+		return h.Path + ` is stored whole in state and in snapshots, without its marshaler; if that method hides a secret, give the secret's field the tag json:"-" avro:"-"`
 	case hiddenMasked:
 		return h.Path + " is stored by its MarshalJSON, because it may refer to itself; add UnmarshalJSON if that method changes values"
 	}

@@ -101,9 +101,6 @@ func (f Form) KeepsNil() bool {
 	return f.Row || f.Base == JSONBase || f.Base == NoBase || f.Base == MessageJSONBase
 }
 
-// ReplacesJSON reports whether a job whose form is JSON uses the base of f instead of f.
-func (f Form) ReplacesJSON() bool { return f.ContinuesJSON() || f == Form{Base: MessageJSONBase} }
-
 // ContinuesJSON reports whether f reads stored JSON as leniently as JSON itself does. State has never converted such
 // values, so they can be from any older version of the type.
 func (f Form) ContinuesJSON() bool { return f == Form{Base: JSONBase} }

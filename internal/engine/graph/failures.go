@@ -42,8 +42,6 @@ type Failures struct {
 type Check struct {
 	Records reflect.Type
 	Run     func(record erased.Ref) error
-	// RunInJSON replaces Run in a job with snapshot.FormJSON, which cannot store the same records; see Node.FailuresIn.
-	RunInJSON func(record erased.Ref) error
 }
 
 // Diverts reports whether bad records go to an output instead of failing the attempt.

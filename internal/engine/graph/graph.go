@@ -181,7 +181,7 @@ type Calls struct {
 	// KeyHashes decodes the records in the lists of one subtask, and returns the hashes of the keys by
 	// which the input is distributed. If the keys are unknown, KeyHashes is nil or returns nil. It runs
 	// user code.
-	KeyHashes func(snapshot.JSONForm, []snapshot.ListState) ([]uint32, error)
+	KeyHashes func([]snapshot.ListState) ([]uint32, error)
 }
 
 // Edge is an incoming edge of a node.

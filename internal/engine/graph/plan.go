@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Plan is a graph divided into stages.
@@ -14,8 +13,6 @@ type Plan struct {
 	Job string
 	// Stages are in topological order, sources first.
 	Stages []*Stage
-	// JSONForm is the form of the attempt. It is empty until the plan is matched with the snapshot to restore.
-	JSONForm snapshot.JSONForm
 	// Bounded is the result of Graph.Bounded.
 	Bounded bool
 	// Settings are those of the graph.

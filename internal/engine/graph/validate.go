@@ -98,7 +98,7 @@ func warningOf(n *Node, text string) string {
 func (g *Graph) operatorTexts(of func(storing) []string) (out []string) {
 	seen := map[string]bool{}
 	for _, n := range g.Nodes {
-		factory, ok := n.BodyIn(g.JSONForm).(storing)
+		factory, ok := n.Body.(storing)
 		if !ok {
 			continue
 		}

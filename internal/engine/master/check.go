@@ -53,9 +53,6 @@ func (c *Findings) refuse(err error) {
 
 // checkState runs the checks of Plan, and collects their results instead of failing.
 func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOptions) error {
-	if err := declareInForm(g, g.JSONFormAfter(m)); err != nil {
-		return err
-	}
 	if err := refuseNewer(g, m, o.RestoreOptions); err != nil {
 		c.refuse(err)
 		return nil
@@ -71,7 +68,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 	c.refuse(checkOperators(r, g))
 	c.refuse(checkLookups(r, g, o.RestoreOptions))
 	c.refuse(refuseRenames(r, g, o.RestoreOptions))
-	for _, n := range slices.Concat(restoreNotes(r, g, m), jsonFormNotes(r, g), tableNotes(r, g)) {
+	for _, n := range slices.Concat(restoreNotes(r, g, m), tableNotes(r, g)) {
 		if isRefused := n.Kind == change.Renamed && !o.AllowNonRestoredState; !isRefused {
 			c.Notes = append(c.Notes, n.String())
 		}

@@ -48,7 +48,7 @@ func broadcastNotes(r *worker.Restored, g *graph.Graph) (notes []change.Note) {
 
 // newBroadcastStates describes the broadcast states of a node that the snapshot lacks.
 func newBroadcastStates(r *worker.Restored, n *graph.Node) (states []string) {
-	if noter, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter); ok {
+	if noter, ok := n.Body.(stage.RestoreNoter); ok {
 		for _, name := range noter.NewBroadcastStates(r.Operator(n.ID)) {
 			states = append(states, "broadcast state "+strconv.Quote(name))
 		}

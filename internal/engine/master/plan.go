@@ -68,10 +68,6 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	if err != nil {
 		return nil, nil, err
 	}
-	plan.JSONForm = g.JSONFormAfter(from)
-	if err := declareInForm(g, plan.JSONForm); err != nil {
-		return nil, nil, recovery.AsFatal(err)
-	}
 	if from == nil {
 		return plan, nil, nil
 	}
@@ -108,9 +104,6 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
 	}
-	for _, note := range jsonFormNotes(r, g) {
-		log.Warn("state stays JSON, as in the restored snapshot", "snapshot", from.ID, "note", note.Text)
-	}
 	for _, note := range tableNotes(r, g) {
 		if note.Kind == change.Warning || note.Kind == change.Caution {
 			log.Warn("the stored rows of a table are not whole", "snapshot", from.ID, "note", note.Text)
@@ -142,7 +135,7 @@ func checkOperator(r *worker.Restored, n *graph.Node) error {
 	if err := r.CheckNativeFormat(n.ID); err != nil {
 		return err
 	}
-	c, ok := n.BodyIn(r.JSONForm).(stage.RestoreChecker)
+	c, ok := n.Body.(stage.RestoreChecker)
 	if !ok {
 		return nil
 	}
@@ -168,7 +161,7 @@ func changesFormats(source stage.SourceFactory, op *snapshot.Operator) bool {
 // restoreNotes describes how stored state is converted, and which results are incomplete.
 func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (notes []change.Note) {
 	for _, n := range g.Nodes {
-		c, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter)
+		c, ok := n.Body.(stage.RestoreNoter)
 		switch {
 		case !ok:
 		case r.Table(n.ID).Recomputed, r.Table(n.ID).Replayed && r.Operator(n.ID) != nil:

@@ -17,7 +17,7 @@ func refuseRenames(r *worker.Restored, g *graph.Graph, o worker.RestoreOptions) 
 	}
 	var errs []error
 	for _, n := range g.Nodes {
-		noter, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter)
+		noter, ok := n.Body.(stage.RestoreNoter)
 		if !ok || r.Operator(n.ID) == nil {
 			continue
 		}

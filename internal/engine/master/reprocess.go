@@ -36,7 +36,6 @@ func (m *Master) startRefusal(source *graph.Node) error {
 // annotate is the coordinator's Config.Annotate.
 func (m *Master) annotate(meta *snapshot.Metadata, stops bool) {
 	meta.Reprocess, meta.Stopped = m.attempt.Reprocess, stops
-	meta.JSONForm = m.plan.JSONForm
 	meta.DiscardLabel = m.cfg.Graph.DiscardLabel
 	if from := m.attempt.Restored; from != nil && meta.DiscardLabel == "" { // A key that returns must not apply again.
 		meta.DiscardLabel = from.DiscardLabel

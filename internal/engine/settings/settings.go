@@ -27,8 +27,6 @@ type Settings struct {
 	// Reprocess holds the times that the configuration sets. The times that apply are those of recovery.Attempt,
 	// which include stored times.
 	Reprocess snapshot.Reprocess
-	// JSONForm is empty unless the configuration selects a form. The form that applies is graph.Plan.JSONForm.
-	JSONForm snapshot.JSONForm
 	// DiscardLabel is the value of snapshot.DiscardEventTimeKey. A restore discards event time if the label is neither
 	// empty nor that of the snapshot.
 	DiscardLabel string

@@ -19,7 +19,7 @@ type listReader func([]snapshot.ListShare) ([]snapshot.ListState, error)
 func (r *Restored) restoreCalls(s *graph.Stage, c *stage.Context, read listReader) error {
 	n := s.Head()
 	op := r.Operator(n.ID)
-	p := callPlacement{form: r.JSONForm, stage: s, before: len(op.Subtasks)}
+	p := callPlacement{stage: s, before: len(op.Subtasks)}
 	p.groups, p.groupsBefore = r.keyGroupsOfInput(s)
 	displaced := 0
 	for i, old := range op.Subtasks {
@@ -63,7 +63,6 @@ func hashesInput(n *graph.Node) bool { return len(n.Inputs) > 0 && n.Inputs[0].P
 // callPlacement assigns stored records to the subtasks of a stage.
 type callPlacement struct {
 	stage *graph.Stage
-	form  snapshot.JSONForm
 	// before is the stored parallelism. groups and groupsBefore are the results of keyGroupsOfInput.
 	before, groups, groupsBefore int
 }
@@ -109,7 +108,7 @@ func (p callPlacement) place(old int, lists []snapshot.ListState) (targets []int
 		return targets, sole, nil
 	}
 	var hashes []uint32
-	if err := Guard(func() (err error) { hashes, err = n.Calls.KeyHashes(p.form, lists); return err }); err != nil {
+	if err := Guard(func() (err error) { hashes, err = n.Calls.KeyHashes(lists); return err }); err != nil {
 		return nil, false, err
 	}
 	// A record that does not belong to its old subtask has not kept the key of the operator upstream.

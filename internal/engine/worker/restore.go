@@ -23,8 +23,6 @@ type Restored struct {
 	ShareFiles bool
 	// FollowsStop and Rewound are as in recovery.Attempt. The caller sets them too.
 	FollowsStop, Rewound bool
-	// JSONForm is the form in which the job continues.
-	JSONForm snapshot.JSONForm
 
 	meta snapshot.Index
 	// hasRevisions and setsAside are true if any stored operator has a revision, or holds records that were set aside.
@@ -122,7 +120,6 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		}
 	}
 	r.planEventTime(g)
-	r.JSONForm = g.JSONFormAfter(m)
 	r.planTables(g)
 	r.decimalForm = r.findDecimalForm(g)
 	return r, errors.Join(append(errs, r.matchTables(g))...)

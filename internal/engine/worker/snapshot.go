@@ -260,7 +260,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, node *graph.Node, p
 	if node.Decimals != nil {
 		op.DecimalForm, op.KeysChecked = s.decimals.Form, !s.legacyKeys
 	}
-	if f, ok := node.BodyIn(s.worker.cfg.Plan.JSONForm).(stage.RestoreNoter); ok {
+	if f, ok := node.Body.(stage.RestoreNoter); ok {
 		op.JSONMembers = f.JSONMembers()
 	}
 	if p.Keyed != nil {

@@ -118,7 +118,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
-		op := n.BodyIn(w.cfg.Plan.JSONForm).(stage.Factory).NewOperator()
+		op := n.Body.(stage.Factory).NewOperator()
 		opCtx := s.operatorContext(n, &c)
 		if src, ok := op.(stage.Source); ok {
 			offerTracking(opCtx, task.Epoch.Feed)
@@ -192,7 +192,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Fail:        func(err error) { s.reporter.Fail(stage.WithoutContent(keyed.ctx, err)) },
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
-		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.FailuresIn(cfg.Plan.JSONForm), Limit: w.limits[n.ID],
+		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.Failures, Limit: w.limits[n.ID],
 		Load: s.stage.Load, Backlog: s.stage.Backlog, Settings: cfg.Plan.Settings,
 		Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}

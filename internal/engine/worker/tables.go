@@ -46,7 +46,7 @@ func (r *Restored) newFields(n *graph.Node) (notes []change.Note) {
 	if !n.Storage.Replayable || r.isNew(n) {
 		return nil
 	}
-	if noter, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter); ok {
+	if noter, ok := n.Body.(stage.RestoreNoter); ok {
 		_ = Guard(func() error { // The check of the restore meets the same panic, and reports it.
 			notes = noter.NewFields(r.ops[n.ID])
 			return nil

@@ -38,8 +38,6 @@ type Stepped struct {
 	// worker and wiring are nil if they could not be built.
 	worker *worker.Worker
 	wiring *wiring
-	// form is that of the plan.
-	form snapshot.JSONForm
 	// pending is the snapshot in progress.
 	pending pendingSnapshot
 }
@@ -100,7 +98,6 @@ func (s *Stepped) open(g *graph.Graph) error {
 	if err != nil {
 		return err
 	}
-	s.form = plan.JSONForm
 	c := worker.Config{
 		Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, Plan: plan, Stepped: true, Now: s.opts.Now, Pool: s.pool,
 		Logger: o.Logger, OperatorLogger: o.Logger,
@@ -217,7 +214,7 @@ func (s *Stepped) Snapshot(id int64) (*StoredSnapshot, error) {
 	}
 	m := &snapshot.Metadata{
 		Weir: buildinfo.Read().Weir, Release: snapshot.Release, Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, ID: id,
-		Kind: b.Kind, Triggered: b.Triggered, Completed: s.opts.Now(), KeyHash: keygroup.HashName, JSONForm: s.form,
+		Kind: b.Kind, Triggered: b.Triggered, Completed: s.opts.Now(), KeyHash: keygroup.HashName,
 	}
 	m.Operators, m.Files = coord.Assemble(s.pending.acks)
 	if err := snapshot.Store(s.ctx, b.Target.Blobs, b.Target.Dir, m); err != nil {

@@ -70,10 +70,7 @@ func (s *spec) add(c *declare.Call, out *erased.Type) declare.Stream {
 		c.Failf("AsyncMap stores its input in snapshots, with the codec of stream.RecordCodec if that is given")
 	}
 	if s.keys != nil {
-		c.Calls.KeyHashes = func(form snapshot.JSONForm, lists []snapshot.ListState) ([]uint32, error) {
-			if form == snapshot.FormJSON {
-				return s.storedHashes(f.RegistryInJSON(), lists)
-			}
+		c.Calls.KeyHashes = func(lists []snapshot.ListState) ([]uint32, error) {
 			return s.storedHashes(f.Registry(), lists)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -13,7 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // FailureTag is the value of stream.FailuresTo.
@@ -71,18 +69,10 @@ func (j *Job) enableFailureOutputs(n *graph.Node) {
 // AddCheck appends a check to graph.Failures.Checks. With the checks, an operator can divert a record and
 // still keep its state consistent.
 func (c *Call) AddCheck(input int, check func(record erased.Ref) error) {
-	c.addCheckByForm(input, check, check)
+	c.Failures.Checks[input] = graph.Check{Records: c.In[input].Records.Reflect, Run: inTurn(c.Failures.Checks[input].Run, check)}
 }
 
 type recordCheck = func(record erased.Ref) error
-
-// addCheckByForm is AddCheck with a check for each snapshot.JSONForm.
-func (c *Call) addCheckByForm(input int, exact, inJSON recordCheck) {
-	earlier := c.Failures.Checks[input]
-	c.Failures.Checks[input] = graph.Check{
-		Records: c.In[input].Records.Reflect, Run: inTurn(earlier.Run, exact), RunInJSON: inTurn(earlier.RunInJSON, inJSON),
-	}
-}
 
 // inTurn combines two checks, of which the first may be nil.
 func inTurn(first, second recordCheck) recordCheck {
@@ -105,8 +95,7 @@ func CheckAdd[In, Acc, Mid any](c *Call, a agg.Aggregator[In, Acc, Mid]) {
 	// A ranking calls its comparison only with a second record.
 	compares := strings.Contains(a.Kind(), "ranking(")
 	coder, _ := acccodec.New(anycodec.TypeOf[Acc](), nil) // The operator reports the error.
-	c.checkAggregator(a, func(aggregator any, v erased.Ref) error {
-		a := aggregator.(agg.Aggregator[In, Acc, Mid])
+	c.AddCheck(0, func(v erased.Ref) error {
 		acc := new(Acc)
 		a.Init(acc)
 		err := a.Add(acc, *erased.As[In](v))
@@ -118,10 +107,4 @@ func CheckAdd[In, Acc, Mid any](c *Call, a agg.Aggregator[In, Acc, Mid]) {
 		}
 		return err
 	})
-}
-
-// checkAggregator adds a check that receives the aggregator in the form of the job.
-func (c *Call) checkAggregator(a any, check func(aggregator any, record erased.Ref) error) {
-	inJSON := sync.OnceValue(func() any { return anycodec.Recode(a, (*cell.Registry)(c.Factory.RegistryInJSON()).StoredCodec) })
-	c.addCheckByForm(0, func(v erased.Ref) error { return check(a, v) }, func(v erased.Ref) error { return check(inJSON(), v) })
 }

@@ -91,13 +91,7 @@ func (c *Call) CheckStorable(input int, t *anycodec.Type) {
 		return
 	}
 	codecOf := c.StoredCodec(t)
-	inJSON := sync.OnceValue(func() *anycodec.Codec { return (*cell.Registry)(c.Factory.RegistryInJSON()).StoredCodec(codecOf()) })
-	c.addCheckByForm(input, encodes(t, codecOf), encodes(t, inJSON))
-}
-
-// encodes returns the check of CheckStorable for one codec.
-func encodes(t *anycodec.Type, codecOf func() *anycodec.Codec) recordCheck {
-	return func(v erased.Ref) (err error) {
+	c.AddCheck(input, func(v erased.Ref) (err error) {
 		if t.Reflect.Kind() == reflect.Pointer && v.Target(t.Reflect).IsNil() {
 			return state.ErrNil
 		}
@@ -105,7 +99,7 @@ func encodes(t *anycodec.Type, codecOf func() *anycodec.Codec) recordCheck {
 			_, err = codec.Append(nil, v)
 		}
 		return err
-	}
+	})
 }
 
 // Storable is a type of records that an operator keeps in a structure of its own.

@@ -63,7 +63,6 @@ func (s *latestSpec) addChecks(c *declare.Call) {
 	if s.isDeletion != nil {
 		check := &c.Failures.Checks[1]
 		check.Run = s.exceptDeletions(check.Run)
-		check.RunInJSON = s.exceptDeletions(check.RunInJSON)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/accschema"
-	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"
 )
 
@@ -23,7 +22,6 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, a agg.Aggre
 	}
 	c.Check(agg.Err(a))
 	return add(c, erased.Of[Out](), operator.MigrateAccumulator, c.TakeMigrations(), func(e *env) fold {
-		a, _ := (*cell.Registry)(e.registry).DeclareAggregator(a).(agg.Aggregator[In, Acc, Mid])
 		counted := a
 		if skips, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
 			counted = &skipCounter[In, Acc, Mid]{Aggregator: a, skipped: skips.Skipped, total: &e.skipped}

@@ -7,8 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/cell"
-	"github.com/weirstream/weir/state"
 )
 
 // ties orders a new record among the stored records of its rank. It compares the record as state would return it,
@@ -23,14 +21,14 @@ type ties struct {
 	candidate erased.Ref
 }
 
-// tiesOf returns a function that creates the ties of one subtask, once it has declared its state.
-func tiesOf(c *declare.Call, records *anycodec.Type) func(*state.Registry) *ties {
+// tiesOf returns a function that creates the ties of one subtask.
+func tiesOf(c *declare.Call, records *anycodec.Type) func() *ties {
 	order, codecOf := tiebreak.Of(records.Reflect), c.StoredCodec(records)
 	if !c.HasRecordCodec(records.Reflect) && (!records.Pointers || !tiebreak.ReadsHidden(records.Reflect)) {
-		return func(*state.Registry) *ties { return &ties{order: order} }
+		return func() *ties { return &ties{order: order} }
 	}
-	return func(r *state.Registry) *ties {
-		return &ties{order: order, codec: (*cell.Registry)(r).StoredCodec(codecOf()), decoded: reflect.New(records.Reflect)}
+	return func() *ties {
+		return &ties{order: order, codec: codecOf(), decoded: reflect.New(records.Reflect)}
 	}
 }
 

@@ -36,7 +36,7 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 	newTies := tiesOf(c, records)
 	return add(c, erased.Of[Out](), operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
 		r := &ranking[T]{n: n, compare: compare, list: state.ListIn[T](e.registry, "ranking", e.options...)}
-		r.ties = newTies(e.registry)
+		r.ties = newTies()
 		storeRankingLength(e.registry.Fields()[0], n)
 		out := stage.OutOf[Out](e.out)
 		return fold{

@@ -68,7 +68,6 @@ func add(c *declare.Call, sides ...declare.Side) declare.Stream {
 	for _, s := range sides {
 		c.Check(f.DeclareSide(s.Tag, s.Records))
 	}
-	f.KeepExactForm()
 	f.CloseSides("the operators of tables have no side outputs")
 	complete := "the table is complete only for the rows that change after the restore; start with --fresh to compute all rows"
 	if c.Storage.Reloadable != "" {

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -36,9 +35,6 @@ type aggregator struct {
 	migrations []state.Option
 	// detach is true if a result could point into the accumulator.
 	detach bool
-
-	// use sets given and the following functions of g for an agg.Aggregator of the same types.
-	use func(g *aggregator, given any) error
 
 	init       func(acc erased.Ref)
 	add, merge func(acc, v erased.Ref) error
@@ -71,16 +67,11 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 		declare.CheckAdd(c, a)
 	}
 	c.Check(state.CheckMigrations[Acc](g.migrations...))
-	g.use = func(g *aggregator, given any) error {
-		a, _ := given.(agg.Aggregator[In, Acc, Mid]) // It may be nil.
-		setFunctions(g, w, a, emit)
-		err := g.encodeIfNeeded(anycodec.TypeOf[Acc]())
-		if g.coder != nil {
-			g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewFlatAggregatingEdge[K](e, w, g.add) }
-		}
-		return err
+	setFunctions(g, w, a, emit)
+	c.Check(g.encodeIfNeeded(anycodec.TypeOf[Acc]()))
+	if g.coder != nil {
+		g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewFlatAggregatingEdge[K](e, w, g.add) }
 	}
-	c.Check(g.use(g, a))
 	return s.addAggregate(g)
 }
 
@@ -152,25 +143,6 @@ func (a *aggregator) schema() string {
 		return a.coder.Schema(a.given).Text()
 	}
 	return accschema.Text(a.given)
-}
-
-// inFormOf returns the spec and the aggregator for the form of JSON types that r has. An aggregator that stores
-// records is not commutative, so no partial aggregate arrives in another form.
-func (s *spec) inFormOf(r *state.Registry, a *aggregator) (*spec, *aggregator) {
-	if a == nil {
-		return s, nil
-	}
-	registry := (*cell.Registry)(r)
-	given := registry.DeclareAggregator(a.given)
-	if len(registry.JSONTypes()) == 0 {
-		return s, a
-	}
-	a = new(*a)
-	_ = a.use(a, given) // Aggregate has checked the type.
-	s = new(*s)
-	s.Convert = a.convert
-	s.Schema = a.schema()
-	return s, a
 }
 
 // addAggregate chooses the operator of an aggregate and adds it to the job.

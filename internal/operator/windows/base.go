@@ -34,7 +34,6 @@ type base struct {
 
 // beginStates must be the first step of DeclareStates.
 func (b *base) beginStates(r *state.Registry) {
-	b.spec, b.agg = b.spec.inFormOf(r, b.agg)
 	b.results = b.Main
 	b.Windowed = true
 	if b.spec.latest != nil {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
-	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -88,12 +87,6 @@ func RecordFormats(text string) (formats []codec.Format) {
 
 func (s Schema) hasRevised() bool {
 	return s.Revised || s.Replaced != nil || slices.ContainsFunc(s.Parts, Schema.hasRevised)
-}
-
-// ReplacesJSON reports whether the aggregator or one of its parts stores records in an exact form in place of JSON.
-func (s Schema) ReplacesJSON() bool {
-	own := s.Replaced != nil && (s.Replaced.Records.ID == "json" || schema.FormOf(s.Records.Schema).ReplacesJSON())
-	return own || slices.ContainsFunc(s.Parts, Schema.ReplacesJSON)
 }
 
 // describes reports whether a stored schema has more than a Kind.

@@ -26,8 +26,6 @@ type Type struct {
 	avro avrotype.Type
 	// state and row hold the results of those methods, so that all subtasks share one schema and one plan.
 	state, row cachedCodec
-	// exact is nil unless this is a result of InJSON. It is then the receiver of that call.
-	exact *Type
 }
 
 type cachedCodec struct {
@@ -60,8 +58,6 @@ type Codec struct {
 	// Replaced is the codec of codec.For if this codec has an exact form and the type has such a codec. For
 	// schema.MessageJSONBase, it is the codec that calls the JSON methods of the messages.
 	Replaced *Codec
-	// Exact is nil unless InJSON has put this codec in the place of another. It is then that other codec.
-	Exact *Codec
 
 	// Resolve is codec.Resolve. OwnRules is true if the codec is a codec.Resolver.
 	Resolve  func(stored codec.Format) (Decoder, []change.Note, error)
@@ -187,10 +183,6 @@ func (t *Type) State() (*Codec, error) {
 }
 
 func (t *Type) newState() (*Codec, error) {
-	if t.exact != nil {
-		c, err := t.exact.State()
-		return c.InJSON(), err
-	}
 	found, err := library().State(t.avro)
 	if err != nil {
 		return nil, err

@@ -35,9 +35,6 @@ func (f *Representation) From(stored codec.Format, chain Migrations) (Conversion
 	if f.refusesRowForm != nil && schema.IsRow(stored.Schema) {
 		return Conversion{}, f.refusesRowForm
 	}
-	if f.migratesInJSON && !schema.FormOf(stored.Schema).Exact() {
-		chain = chain.inJSON()
-	}
 	t := f.Type.Reflect
 	m := chain.last(t)
 	if m == nil {
@@ -64,9 +61,6 @@ func (f *Representation) From(stored codec.Format, chain Migrations) (Conversion
 
 // resolved is like From, but ignores the user's migrations.
 func (f *Representation) resolved(stored codec.Format) (Conversion, error) {
-	if f.replacesExact() {
-		return f.throughCodec(stored)
-	}
 	// The codec of an exact form knows how to read all other forms.
 	form := schema.FormOf(f.Place.Format.Schema)
 	entersExact := form.Exact() && form != schema.FormOf(stored.Schema)

@@ -12,7 +12,7 @@ func NewEncodedMap(r *Registry, f *entry.Field, typ *anycodec.Type, o Options) e
 	e := new(encodedValues)
 	f.Kind = entry.Map
 	r.Declare(f, o, func() (err error) {
-		if e.Representation, err = r.inJSONForm(typ, o, representationOf); err == nil {
+		if e.Representation, err = representationOf(r.shared(typ), o); err == nil {
 			e.adopt(f, o.Migrations)
 		}
 		return err

@@ -51,7 +51,7 @@ func NewList(r *Registry, name string, typ *anycodec.Type, o Options) *List {
 	c := &List{cell: r.cell(o)}
 	c.Field = &entry.Field{Name: name, Kind: entry.List, TTL: o.TTL.On(), Size: listSlotSize}
 	r.Declare(c.Field, o, func() (err error) {
-		if c.Representation, err = r.inJSONForm(typ, o, representationOf); err == nil {
+		if c.Representation, err = representationOf(r.shared(typ), o); err == nil {
 			c.adopt()
 			c.serve()
 		}

@@ -49,7 +49,7 @@ func NewMap[K comparable](r *Registry, name string, values *anycodec.Type, o Opt
 		if err = c.initKey(o); err != nil {
 			return err
 		}
-		if c.Representation, err = r.inJSONForm(values, o, representationOf); err == nil {
+		if c.Representation, err = representationOf(r.shared(values), o); err == nil {
 			c.compact = o.Packing == Compact && !c.TTL.On() && max(c.Place.slot, c.Place.mem) > memory.MinWidth
 			c.adopt()
 		}

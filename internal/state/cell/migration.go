@@ -85,9 +85,6 @@ func (ms Migrations) differences(t reflect.Type, stored codec.Format) []*schema.
 // differences compares the stored format with the format of f. If codec.Migrate has created the codec, it
 // compares with every format that the codec reads.
 func (f *Representation) differences(stored codec.Format) []*schema.Difference {
-	if f.replacesExact() && schema.FormOf(stored.Schema).ContinuesJSON() {
-		return []*schema.Difference{differ(stored, f.Codec.Exact.Format, f.Type.Reflect)}
-	}
 	if other := f.otherForm(stored); other != nil {
 		// A type that has the stored form itself takes precedence.
 		return []*schema.Difference{other.differences(stored)[0].Former()}

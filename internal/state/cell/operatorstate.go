@@ -67,11 +67,8 @@ func listField(s OperatorState) *entry.Field {
 
 // OperatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
-func (r *Registry) OperatorRepresentation(typ *anycodec.Type, o Options) (Representation, error) {
-	return r.inJSONForm(typ, o, operatorRepresentation)
-}
-
-func operatorRepresentation(typ *anycodec.Type, o Options) (f Representation, err error) {
+func (r *Registry) OperatorRepresentation(typ *anycodec.Type, o Options) (f Representation, err error) {
+	typ = r.shared(typ)
 	if o.Err != nil {
 		return f, o.Err
 	}

@@ -17,8 +17,6 @@ type Options struct {
 	Packing Packing
 	// Err reports an invalid option.
 	Err error
-	// keepsExact exempts the state from the JSON form of its registry.
-	keepsExact bool
 }
 
 // Packing is a way to save state memory at some cost in time. It does not change what snapshots store.

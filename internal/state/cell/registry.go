@@ -3,7 +3,6 @@ package cell
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/internal/state/anycodec"
@@ -30,10 +29,6 @@ type Registry struct {
 	types []*anycodec.Type
 	// stored is the argument of SetStored.
 	stored []snapshot.State
-	// form is the argument of SetJSONForm. dependsOnForm and jsonTypes are the results of DependsOnJSONForm and JSONTypes.
-	form          snapshot.JSONForm
-	dependsOnForm bool
-	jsonTypes     []reflect.Type
 	// groups are the key groups of the subtask. maxParallelism is the total number of key groups,
 	// or 0 before BindGroups.
 	groups         keygroup.Range
@@ -54,7 +49,7 @@ func NewRegistry(operator string) *Registry {
 // at cur once entry.Plan has laid out its Fields. Its Err also reports declarations that differ
 // from those in r.
 func (r *Registry) Bind(cur *entry.Cursor) *Registry {
-	return &Registry{stored: r.stored, form: r.form, operator: r.operator, declared: r, cur: cur}
+	return &Registry{stored: r.stored, operator: r.operator, declared: r, cur: cur}
 }
 
 // shared returns the description of a type from the constructor's first run, whose codecs all subtasks share.

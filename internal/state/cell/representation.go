@@ -38,8 +38,6 @@ type Representation struct {
 	nilable bool
 	// rows is true for the rows of a table, whether or not their type has a row form.
 	rows bool
-	// migratesInJSON is true if the old types of the migrations have snapshot.FormJSON.
-	migratesInJSON bool
 	// fresh initializes an empty accumulator. It is nil for other values.
 	fresh func(erased.Ref)
 	// scratch is where values are encoded, on the owner's goroutine only.

@@ -18,11 +18,9 @@ import (
 // states of a table again outside the job then reads and writes rows as the table does.
 func (r *Registry) SetStored(states ...snapshot.State) { r.stored = states }
 
-// withStoredForm returns the options of a keyed state, which keeps the row form or the exact form if it is stored in that form.
+// withStoredForm returns the options of a keyed state, which keeps the row form if it is stored in that form.
 func (r *Registry) withStoredForm(name string, o Options) Options {
 	holdsRows := func(s snapshot.State) bool { return s.Name == name && schema.IsRow(s.Format.Schema) }
-	// A table whose rows have the codec of codec.For has the exact form in each job, and so has a state with a migration between JSON types.
-	o.keepsExact = slices.ContainsFunc(r.stored, func(s snapshot.State) bool { return s.Name == name && schema.FormOf(s.Format.Schema).ReplacesJSON() })
 	if o.Codec == nil && slices.ContainsFunc(r.stored, holdsRows) {
 		o.Codec = anycodec.Rows
 	}

@@ -70,7 +70,7 @@ func NewSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, o 
 	c := &Single{cell: r.cell(o)}
 	c.Field = &entry.Field{Name: name, Kind: kind, TTL: o.TTL.On()}
 	r.Declare(c.Field, o, func() (err error) {
-		if c.Representation, err = r.inJSONForm(typ, o, representationOf); err == nil {
+		if c.Representation, err = representationOf(r.shared(typ), o); err == nil {
 			c.pack(o.Packing)
 			c.adopt()
 			c.Serve(typ.Reflect, typ.Value)

@@ -39,8 +39,6 @@ type Metadata struct {
 	Attempt       int64  `json:"attempt"`
 	// Release is the constant Release of the writer. It is 0 in snapshots up to d5441e0d.
 	Release int `json:"release,omitempty"`
-	// JSONForm is empty in snapshots up to a4740e91, so readers call StoredJSONForm.
-	JSONForm JSONForm `json:"json_form,omitempty"`
 	// Ledger is the id of the ledger that records the attempt. It is empty in snapshots of earlier
 	// releases.
 	Ledger string `json:"ledger,omitempty"`

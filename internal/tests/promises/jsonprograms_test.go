@@ -17,7 +17,7 @@ import (
 )
 
 // Each type in this file has a sql.Null or a map with integer keys, so it is a JSON type. The programs rely on JSON, as
-// those of d5441e0d may. Only a run without a snapshot needs the key.
+// those of d5441e0d may, and so they need the codec that the changelog names.
 type (
 	Line struct{ SKU, Quantity int64 }
 	Cart struct {
@@ -53,7 +53,7 @@ func TestIndexThatUnmarshalJSONRebuilds(t *testing.T) {
 			items += l.Quantity
 		}
 		return fmt.Sprint(items, " items")
-	}), []int64{7, 7, 7, 7}, inForm("json")), "1 items", "2 items", "3 items", "4 items")
+	}, asJSON[Cart]()), []int64{7, 7, 7, 7}), "1 items", "2 items", "3 items", "4 items")
 }
 
 type Account struct {
@@ -68,7 +68,7 @@ func TestHiddenFieldThatBeginsEmpty(t *testing.T) {
 			a.Alerts = append(a.Alerts, fmt.Sprint("large payment of ", cents))
 		}
 		return strings.Join(a.Alerts, ", ")
-	}), []int64{900, 1, 2}, inForm("json")), "large payment of 900", "", "")
+	}, asJSON[Account]()), []int64{900, 1, 2}), "large payment of 900", "", "")
 }
 
 type (
@@ -89,7 +89,7 @@ func TestHiddenPointerToASharedValue(t *testing.T) {
 	process(t, t.TempDir(), updating(func(b *Basket, _ int64) string {
 		b.Catalog, b.Counts = catalog, map[int]int64{1: 1}
 		return ""
-	}), records, inForm("json"), runner.WithOption("state.backend.heap.memory", "128mb"))
+	}, asJSON[Basket]()), records, runner.WithOption("state.backend.heap.memory", "128mb"))
 }
 
 type (
@@ -113,17 +113,17 @@ var useQuota = updating(func(q *Quota, n int64) string {
 	before := fmt.Sprint(q.Used[1], " of ", q.Limit)
 	q.Used = map[int]int64{1: n}
 	return before
-})
+}, asJSON[Quota]())
 
 func TestNewFieldWithADefaultInUnmarshalJSON(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, updating(func(q *QuotaV1, n int64) string { q.Used = map[int]int64{1: n}; return "" }), []int64{5}, inForm("json"))
+	process(t, dir, updating(func(q *QuotaV1, n int64) string { q.Used = map[int]int64{1: n}; return "" }, asJSON[QuotaV1]()), []int64{5})
 	wantLines(t, process(t, dir, useQuota, []int64{5, 6}), "5 of 100")
 }
 
 func TestStoredValueKeepsItsDefault(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, useQuota, []int64{5}, inForm("json"))
+	process(t, dir, useQuota, []int64{5})
 	wantLines(t, process(t, dir, useQuota, []int64{5, 6}), "5 of 100")
 }
 
@@ -150,8 +150,8 @@ func (f *Firmware) UnmarshalJSON(text []byte) error {
 
 func TestFieldWhoseUnmarshalJSONReadsItsOldType(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, updating(func(d *DeviceV1, n int64) string { d.Firmware = n; return "" }), []int64{5}, inForm("json"))
-	wantLines(t, process(t, dir, updating(func(d *DeviceV2, _ int64) string { return string(d.Firmware) }), []int64{5, 6}), "5")
+	process(t, dir, updating(func(d *DeviceV1, n int64) string { d.Firmware = n; return "" }, asJSON[DeviceV1]()), []int64{5})
+	wantLines(t, process(t, dir, updating(func(d *DeviceV2, _ int64) string { return string(d.Firmware) }, asJSON[DeviceV2]()), []int64{5, 6}), "5")
 }
 
 type Customer struct {
@@ -167,7 +167,7 @@ func TestNamesInASnapshot(t *testing.T) {
 	process(t, dir, updating(func(c *Customer, n int64) string {
 		*c = Customer{UserID: n, ByYear: map[int]int64{2026: 3}, Since: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
 		return ""
-	}), []int64{5}, inForm("json"))
+	}, asJSON[Customer]()), []int64{5})
 	var values []string
 	for e, err := range must(savepoint.Open(t.Context(), dir)).Entries(t.Context(), "process", "value") {
 		expect.NoError(t, err)
@@ -194,7 +194,7 @@ func TestTimesWithinTheirBudget(t *testing.T) {
 			v.Times = append(v.Times, time.Date(2026, 3, 1, hour, 0, 0, 0, zone))
 		}
 		return ""
-	}), records, inForm("json"), runner.WithOption("state.backend.heap.memory", "32mb"))
+	}, asJSON[Visits]()), records, runner.WithOption("state.backend.heap.memory", "32mb"))
 }
 
 type Block struct {
@@ -212,8 +212,8 @@ func TestChainOf6000Values(t *testing.T) {
 			length++
 		}
 		return fmt.Sprint(length)
-	})
+	}, asJSON[Block]())
 	dir := t.TempDir()
-	process(t, dir, extend, []int64{1, 2}, inForm("json"))
+	process(t, dir, extend, []int64{1, 2})
 	wantLines(t, process(t, dir, extend, []int64{1, 2, 3}), "9000")
 }

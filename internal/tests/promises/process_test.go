@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -37,7 +38,8 @@ func updating[T any](update func(value *T, record int64) string, opts ...state.O
 	}
 }
 
-func inForm(form string) runner.Option { return runner.WithOption("state.json-form", form) }
+// asJSON stores a state as the JSON form of earlier releases has done.
+func asJSON[T any]() state.Option { return state.Codec(codec.JSON[T]()) }
 
 func warningsTo(w io.Writer) runner.Option {
 	return runner.WithLogger(slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn})))

@@ -6,8 +6,7 @@ package promises
 
 import (
 	"fmt"
-	"os"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -30,7 +29,7 @@ func TestGoldenShapes(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-d5441e0d", storedShapes)
 }
 
-// These savepoints have the exact forms, and the job must keep them although no member records that.
+// These savepoints have the exact forms, although no member records that.
 func TestGoldenExactShapes(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-a4740e91", storedShapes)
 }
@@ -86,45 +85,19 @@ func collected[T shapes.Record](in shapes.Input, name string, windows window.Ass
 		func(_ int64, _ window.Span, all []T) string { return shapes.Line(in, name+" collect", all...) })
 }
 
-// resumeShapes runs the job of the golden savepoints to its end, and returns its sorted results and its warnings.
-func resumeShapes(t *testing.T, savepoint string, opts ...runner.Option) (lines []string, warnings string) {
-	out := collect.New[string]()
-	gate := jobtest.NewGate()
-	gate.Open()
-	var log strings.Builder
-	opts = append(opts, runner.WithRestore(golden.Copy(t, savepoint, nil)), warningsTo(&log))
-	build := func(j *stream.Job) { stream.To(storedShapes(j, gate), "out", out) }
-	expect.NoError(t, runner.Run(t.Context(), "test", build, inDirectory(t.TempDir(), opts)...))
-	return slices.Sorted(slices.Values(out.Values())), log.String()
-}
-
-func TestGoldenShapesAreConvertedToTheExactForm(t *testing.T) {
-	want := strings.Split(strings.TrimSpace(string(must(os.ReadFile("testdata/shapes-d5441e0d/results/after")))), "\n")
+func TestRestoreNamesEachStateThatLeavesJSON(t *testing.T) {
 	for _, backend := range []string{"heap", "lsm"} {
-		lines, _ := resumeShapes(t, "testdata/shapes-d5441e0d/"+backend, inForm("exact"))
-		wantLines(t, lines, want...)
-	}
-}
-
-func TestGoldenShapesStayJSONOutsideTables(t *testing.T) {
-	_, warnings := resumeShapes(t, "testdata/shapes-d5441e0d/heap")
-	for _, id := range []string{"keyed", "unkeyed", "window", "join", "pattern", "async", "top", "top-n", "collect", "table"} {
-		if named := strings.Contains(warnings, `hidden-`+id+`\" stores state`); named != (id != "table") {
-			t.Errorf("the log names the operator %s: %t\n%s", id, named, warnings)
+		gate := jobtest.NewGate()
+		gate.Open()
+		var log strings.Builder
+		opts := []runner.Option{runner.WithRestore(golden.Copy(t, "testdata/shapes-d5441e0d/"+backend, nil)), warningsTo(&log)}
+		build := func(j *stream.Job) { stream.To(storedShapes(j, gate), "out", collect.New[string]()) }
+		expect.NoError(t, runner.Run(t.Context(), "test", build, inDirectory(t.TempDir(), opts)...))
+		for _, id := range []string{"keyed", "unkeyed", "window", "join", "pattern", "async", "top", "top-n", "collect", "table"} {
+			note := regexp.MustCompile(`hidden-` + id + `\\": state .*stored as JSON, which .*drops the hidden field Hidden.Tenant`)
+			if named := note.MatchString(log.String()); named != (id != "table") {
+				t.Errorf("%s: the log names the operator %s: %t\n%s", backend, id, named, &log)
+			}
 		}
 	}
-}
-
-func TestGoldenShapesAreConvertedToJSONOutsideTables(t *testing.T) {
-	exact, _ := resumeShapes(t, "testdata/shapes-a4740e91/heap")
-	lines, warnings := resumeShapes(t, "testdata/shapes-a4740e91/lsm", inForm("json"))
-	if len(lines) != len(exact) {
-		t.Errorf("got %d results, want %d", len(lines), len(exact))
-	}
-	for _, line := range lines {
-		if strings.HasPrefix(line, "hidden ") && strings.Contains(line, `"north"`) != strings.HasPrefix(line, "hidden table") {
-			t.Errorf("only a table must keep the hidden field: %s", line)
-		}
-	}
-	wantParts(t, warnings, "it is converted to JSON, which drops the hidden field Hidden.Tenant")
 }
