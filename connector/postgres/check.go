@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
-	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -222,14 +221,8 @@ func (d *destination) checkIndex(ctx context.Context, s *session) error {
 // checkRecords checks that the records can be written to the table. The committer does not call it,
 // because the rows in the log may have other columns.
 func (d *destination) checkRecords(ctx context.Context, s *session) error {
-	e, err := d.config.newRowEncoder(d)
-	if err != nil {
+	if _, err := d.config.newRowEncoder(d); err != nil {
 		return err
-	}
-	for i, c := range e.columns {
-		if c.decimalText {
-			column.WarnOfDecimalText(ctx, e.table, e.layout.names[i], c.Type)
-		}
 	}
 	if !d.config.upserts() {
 		return nil

@@ -4,15 +4,15 @@ package postgres
 
 import (
 	"database/sql"
+	"database/sql/driver"
 	"fmt"
 	"log/slog"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	tables "github.com/weirstream/weir/table"
 )
@@ -51,20 +51,42 @@ func TestRealMoneyWithTextMethodsInANumericColumn(t *testing.T) {
 		Printed printedMoney
 	}
 	eachMode(t, func(t *testing.T, m mode) {
-		const asText = "12.34,0.0500,0.06,{0.07}"
-		for form, want := range map[string]string{"": asText, "text": asText, "number": "1234.00,5.0000,6.00,{7.00}"} {
-			db, j := newDB(t, moneyTable), newJob(t)
-			var log strings.Builder
-			logged := health.NewContext(j.base.Ctx, health.NewMonitor(slog.New(slog.NewTextHandler(&log, nil))))
-			j.base.Ctx = jobcontext.With(logged, func(v *jobcontext.Values) { v.Postgres.NumericForm = form }) //nolint:fatcontext // Each iteration has its own job.
-			row := moneyRow{1, 1234, 5, sql.Null[money]{V: 6, Valid: true}, []money{7}, 1, 2, 3, slog.LevelError}
-			expect.NoError(t, mustStartIn[written](m, j, "more", URL(db.url)).write(written{row, 4}))
-			db.expect("SELECT more::text FROM more", "(1,"+want+",1,2,3,4.00,8.00)")
-			if n := strings.Count(log.String(), "postgres.numeric-form=number"); form == "" && n != 4 || form != "" && n != 0 {
-				t.Errorf("the form %q has the log %s", form, &log)
-			}
-		}
+		db := newDB(t, moneyTable)
+		row := moneyRow{1, 1234, 5, sql.Null[money]{V: 6, Valid: true}, []money{7}, 1, 2, 3, slog.LevelError}
+		expect.NoError(t, mustStartIn[written](m, newJob(t), "more", URL(db.url)).write(written{row, 4}))
+		db.expect("SELECT more::text FROM more", "(1,12.34,0.0500,0.06,{0.07},1,2,3,4.00,8.00)")
 	})
+}
+
+// storedCents has the text of money, but its columns hold the Go number.
+type storedCents int64
+
+func (c storedCents) MarshalText() ([]byte, error)     { return money(c).MarshalText() }
+func (c *storedCents) UnmarshalText(text []byte) error { return (*money)(c).UnmarshalText(text) }
+func (c storedCents) Value() (driver.Value, error)     { return int64(c), nil }
+
+func (c *storedCents) Scan(src any) error {
+	var n sql.NullFloat64
+	err := n.Scan(src)
+	*c = storedCents(n.Float64)
+	return err
+}
+
+func TestRealValuerAndScannerKeepTheGoNumber(t *testing.T) {
+	type row struct {
+		ID     int
+		Amount storedCents
+	}
+	db := newDB(t, followedItems+"; "+moneyTable)
+	expect.NoError(t, mustStart(newJob(t), UpsertSink[row]("more", URL(db.url))).write(row{1, 1234}))
+	db.expect("SELECT amount::text FROM more", "1234.00")
+	f := newFollower(db)
+	read := serveMore[row](f)
+	f.start()
+	if got := read(); got.Amount != 1234 {
+		t.Errorf("the source reads %d, want 1234", got.Amount)
+	}
+	f.stop()
 }
 
 func TestRealMoneyAsTheKeyOfATableSink(t *testing.T) {
@@ -77,40 +99,60 @@ func TestRealMoneyAsTheKeyOfATableSink(t *testing.T) {
 	db.expect("SELECT price || ' ' || limits::text FROM offers", "12.34 {0.05,NULL}")
 }
 
-// With the form number, the source stores the same state as the releases without that key.
+func TestRealSourceReadsMoneyFromItsText(t *testing.T) {
+	f := newFollower(newDB(t, followedItems+"; "+moneyTable+"; INSERT INTO more VALUES (1, 17, 5, 6, '{7}', 1, 2, 3, 4, 8)"))
+	read := printed(serveMore[moneyRow](f))
+	f.start()
+	if got, want := read(), "{1 1700 500 {600 true} [700] 1 2 3 ERROR}"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	f.stop()
+}
+
+// price is money, except that its text is its Go number while priceIsNumber is true. The source then stores the same
+// state as a release that has ignored the text methods.
+type price int64
+
+var priceIsNumber atomic.Bool
+
+func (p price) MarshalText() ([]byte, error) {
+	if priceIsNumber.Load() {
+		return fmt.Append(nil, int64(p)), nil
+	}
+	return money(p).MarshalText()
+}
+
+func (p *price) UnmarshalText(text []byte) error { return (*money)(p).UnmarshalText(text) }
+
 func TestRealSourceReloadsMoneyThatItHasReadAsANumber(t *testing.T) {
-	f := newFollower(newDB(t, followedItems+"; "+moneyTable+`; INSERT INTO more VALUES (1, 17, 5, 6, '{7}', 1, 2, 3, 4, 8);
+	type row struct{ Amount price }
+	f := newFollower(newDB(t, followedItems+"; "+moneyTable+`; INSERT INTO more VALUES (1, 17);
 		CREATE TABLE tiers (price price PRIMARY KEY, id int, name char(10)); INSERT INTO tiers VALUES (17, 1, 'AIR')`))
-	read, tiers := printed(serveMore[moneyRow](f)), tables.NewView[money, item]()
+	read, tiers := serveMore[row](f), tables.NewView[price, item]()
 	serve := f.extend
 	f.extend = func(db *Database) {
 		serve(db)
-		tables.Serve(Table[money, item](db, "tiers"), "tiers", tiers)
+		tables.Serve(Table[price, item](db, "tiers"), "tiers", tiers)
 	}
-	for _, run := range []struct {
-		form, row         string
-		key               money
-		reloads, warnings int
-	}{
-		{"number", "17 5 {6 true} [7]", 17, 0, 0},
-		{"", "1700 500 {600 true} [700]", 1700, 2, 5},
-		{"text", "1700 500 {600 true} [700]", 1700, 0, 0},
-	} {
-		f.settings.NumericForm = run.form
+	for i, run := range []struct {
+		asNumber bool
+		want     price
+		reloads  int
+	}{{true, 17, 0}, {false, 1700, 2}, {false, 1700, 0}} {
+		priceIsNumber.Store(run.asNumber)
 		log := f.recordLog()
 		f.start()
-		if got, want := read(), "{1 "+run.row+" 1 2 3 ERROR}"; got != want {
-			t.Errorf("the form %q gives %s, want %s", run.form, got, want)
+		if got := read().Amount; got != run.want {
+			t.Errorf("run %d gives %d, want %d", i+1, got, run.want)
 		}
-		for _, key := range []money{17, 1700} {
+		for _, key := range []price{17, 1700} {
 			await(t, "the tiers", func() bool {
 				_, found, err := tiers.Get(t.Context(), key)
-				return err == nil && found == (key == run.key)
+				return err == nil && found == (key == run.want)
 			})
 		}
 		f.stop()
 		log.want(run.reloads, "the stored rows were read")
-		log.want(run.warnings, "postgres.numeric-form=number")
 		log.want(1, "character(10), so a shorter value arrives padded")
 	}
 }

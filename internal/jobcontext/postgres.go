@@ -14,12 +14,4 @@ type Postgres struct {
 	SlotName string
 	// Snapshot is the value of the key postgres.snapshot.
 	Snapshot int
-	// NumericForm is the value of the key postgres.numeric-form, or empty if the key is not set.
-	NumericForm string
 }
-
-// The values of Postgres.NumericForm.
-const (
-	NumericAsText   = "text"
-	NumericAsNumber = "number"
-)

@@ -10,11 +10,10 @@ import (
 
 // The keys of the PostgreSQL connector.
 const (
-	PostgresURL         = "postgres.url"
-	PostgresURLFile     = "postgres.url-file"
-	PostgresSlotName    = "postgres.slot-name"
-	PostgresSnapshot    = "postgres.snapshot"
-	PostgresNumericForm = "postgres.numeric-form"
+	PostgresURL      = "postgres.url"
+	PostgresURLFile  = "postgres.url-file"
+	PostgresSlotName = "postgres.slot-name"
+	PostgresSnapshot = "postgres.snapshot"
 )
 
 var postgresOptions = []*Option{
@@ -26,15 +25,13 @@ var postgresOptions = []*Option{
 		Help: "Name from which the names of the job's replication slots are derived. Each copy of a job that reads the same database needs its own."},
 	{Key: PostgresSnapshot, Kind: integer(1, math.MaxInt32), Default: "1",
 		Help: "If this number is higher than in the restored state, the PostgreSQL sources replace their slots, read all rows again and delete the rows that have gone."},
-	{Key: PostgresNumericForm, VariableYields: true, Kind: choice(jobcontext.NumericAsText, jobcontext.NumericAsNumber), DefaultText: "text, with a warning",
-		Help: "What a numeric column with a positive scale holds for an integer or float type with MarshalText and UnmarshalText: its text, such as 12.34, or its Go number, such as 1234."},
 }
 
 // Postgres returns the settings for the PostgreSQL connector. It opens no file.
 func (s *Set) Postgres() jobcontext.Postgres {
 	// Only the options of the runner set these keys in the layer Code.
 	overridesCode := func(key string) bool { return slices.Contains([]Layer{Code, Flag}, s.Value(key).Origin.Layer) }
-	p := jobcontext.Postgres{SlotName: Get[string](s, PostgresSlotName), Snapshot: Get[int](s, PostgresSnapshot), NumericForm: Get[string](s, PostgresNumericForm)}
+	p := jobcontext.Postgres{SlotName: Get[string](s, PostgresSlotName), Snapshot: Get[int](s, PostgresSnapshot)}
 	if url := Get[string](s, PostgresURL); url != "" {
 		p.URL, p.OverridesCode = func() string { return url }, overridesCode(PostgresURL)
 	} else {

@@ -7,6 +7,8 @@ import "fmt"
 var removedKeys = map[string]string{
 	"execution.restart-resolves-start": "delete it; a restart skips no records, so enable checkpoints " +
 		"with --checkpoint-dir if it should resume where the job was instead of repeating its input",
+	"postgres.numeric-form": "delete it; a numeric column with a positive scale holds the text of a number type with text methods. " +
+		"If the key was number, first give the type the methods of driver.Valuer and sql.Scanner, which keep its Go number",
 	"state.json-form": "delete it; state is stored field by field, and a restore converts stored JSON. If a state relies on its json tags " +
 		"or JSON methods, give it state.Codec(codec.JSON[T]()), or give its operator stream.RecordCodec(codec.JSON[T]())",
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // Table describes a table as the server's catalog does.
@@ -67,7 +66,7 @@ type Type struct {
 	// Padded is true for char(n) with an n above 1.
 	Padded bool
 	// UsesTextMethods is true if the text methods of a Go number decide its value. That holds for a numeric with a
-	// positive scale, unless the key postgres.numeric-form is number.
+	// positive scale.
 	UsesTextMethods bool
 }
 
@@ -75,11 +74,11 @@ type Type struct {
 func (t *Type) Scalar() *Type { return cmp.Or(t.Element, t) }
 
 // applyModifier completes t with its pg_attribute.atttypmod, which is -1 if the type has no modifier.
-func (t *Type) applyModifier(modifier int32, settings jobcontext.Postgres) {
+func (t *Type) applyModifier(modifier int32) {
 	const header = 4
 	declared := max(modifier-header, 0)
 	scale := declared << 21 >> 21 // The scale is a signed number in the lowest 11 bits.
-	t.UsesTextMethods = t.OID == pgtype.NumericOID && scale > 0 && settings.NumericForm != jobcontext.NumericAsNumber
+	t.UsesTextMethods = t.OID == pgtype.NumericOID && scale > 0
 	t.Padded = t.OID == pgtype.BPCharOID && declared > 1
 }
 
@@ -131,7 +130,7 @@ func Describe(ctx context.Context, conn *client.Connection, name TableName) (*Ta
 	var modifier int32
 	rows, _ := conn.Query(ctx, columnsQuery, t.OID)
 	_, err = pgx.ForEachRow(rows, []any{&c.Name, &c.Declared, &c.Base, &c.Type.OID, &c.Type.Textual, &modifier, &c.Type.NotNull, &c.required, &c.generated, &c.Equals, &c.Collation}, func() error {
-		c.Type.applyModifier(modifier, jobcontext.From(ctx).Postgres)
+		c.Type.applyModifier(modifier)
 		if n := len(t.Columns); n == 0 || t.Columns[n-1].Name != c.Name {
 			t.Columns = append(t.Columns, c)
 		} else if array := &t.Columns[n-1].Type; array.Element == nil {

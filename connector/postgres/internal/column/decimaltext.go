@@ -2,9 +2,7 @@ package column
 
 import (
 	"bytes"
-	"context"
 	"encoding"
-	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
@@ -12,9 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // DecimalText describes an integer or float type whose text is another number than its Go value, such as an
@@ -109,14 +105,4 @@ func HasDecimalText(t reflect.Type, in catalog.Type, preferred reflect.Type) boo
 	}
 	_, decides := DecimalTextOf(t, *in.Scalar())
 	return decides
-}
-
-// WarnOfDecimalText names a column for which HasDecimalText holds, until the configuration selects a form.
-func WarnOfDecimalText(ctx context.Context, table catalog.TableName, name string, field reflect.Type) {
-	if jobcontext.From(ctx).Postgres.NumericForm != "" {
-		return
-	}
-	health.WarnOnce(ctx, fmt.Sprintf("column %q of table %s is converted with the text methods of %v, but may hold values for which an earlier version of Weir "+
-		"has written the Go number, such as 1234.00 for 12.34; correct any such values and set postgres.numeric-form=text, "+
-		"or keep the Go number with postgres.numeric-form=number", name, table, field))
 }

@@ -134,7 +134,7 @@ func (f *fieldDecoder) conversions() map[string]string {
 		}
 		all[path] = strings.TrimSpace(all[path] + " " + word)
 	})
-	if f.hasDecimalText() {
+	if f.hasDecimalText() { // Stored rows without this mark hold the Go number, so they are read again.
 		all[f.name] += " from text"
 	}
 	return all

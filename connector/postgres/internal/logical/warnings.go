@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/base/health"
 )
 
@@ -13,10 +12,7 @@ import (
 func (c *tableCatalog) warnOfValues(ctx context.Context) {
 	for _, t := range c.tables {
 		for _, f := range t.decoder.fields {
-			switch {
-			case f.hasDecimalText():
-				column.WarnOfDecimalText(ctx, t.Name, f.column.Name, f.typ)
-			case f.keepsPadding():
+			if f.keepsPadding() {
 				health.WarnOnce(ctx, fmt.Sprintf("column %q of table %s has the type %s, so a shorter value arrives padded with spaces, which SQL ignores in a comparison "+
 					"and Go does not; remove them with strings.TrimRight, or give the field a type whose method UnmarshalText removes them",
 					f.column.Name, t.Name, f.column.Declared))
