@@ -13,6 +13,4 @@ const (
 type Decimals struct {
 	// Form is empty outside a job, which means DecimalDigits.
 	Form string
-	// Configured is true if DecimalFormKey is set.
-	Configured bool
 }

@@ -100,31 +100,22 @@ func isString(t reflect.Type) bool {
 }
 
 func (r *Reader) decimalConversion(toNumber conversion, raw string, t target, column string) conversion {
-	tell := func(log func(string, ...any), message string) {
-		if r.isNew("decimal " + column) {
-			log(message, "column", printable.Head(column, 80))
-		}
-	}
 	switch takesRaw := accepts(t.Type, raw); {
 	case takesRaw && isString(t.Type) && r.Decimals.Form == jobcontext.DecimalBase64:
-		if !r.Decimals.Configured && !r.isKey {
-			tell(r.log.Warn, "a string field gets a decimal in Base64, as in the restored state; set "+jobcontext.DecimalFormKey+"=base64 to confirm that, "+
-				"or set the key to digits and read the topic again with --fresh")
-		}
 		return nil
 	case takesRaw && isString(t.Type) && r.isKey:
 		return r.differingKey(column, "a string in the key gets a decimal in Base64", "give the field a type for numbers or set decimal.handling.mode=string")
 	case takesRaw && isString(t.Type):
-		if !r.Decimals.Configured {
-			tell(r.log.Info, "a string field gets the digits of a decimal; set "+jobcontext.DecimalFormKey+"=digits to confirm that, "+
-				"or set the key to base64 if the job decodes Debezium's Base64 itself")
-		}
+		// The field gets the digits, although it would accept the Base64.
 	case takesRaw && t.Type == anyType:
 		warned := false
 		return func(dst, raw []byte) ([]byte, error) {
 			if !warned && !isNumber(raw) {
 				warned = true
-				tell(r.log.Warn, "a value of the type any gets a decimal in Base64; use a field of the type string or float64, or set decimal.handling.mode=string")
+				if r.isNew("decimal " + column) {
+					r.log.Warn("a value of the type any gets a decimal in Base64; use a field of the type string or float64, or set decimal.handling.mode=string",
+						"column", printable.Head(column, 80))
+				}
 			}
 			return append(dst, raw...), nil
 		}

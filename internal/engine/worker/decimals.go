@@ -24,7 +24,7 @@ func (r *Restored) decimalsFor(n *graph.Node) jobcontext.Decimals {
 	if n.Decimals == nil {
 		return jobcontext.Decimals{}
 	}
-	return jobcontext.Decimals{Form: cmp.Or(n.Decimals.Form, r.DecimalForm()), Configured: n.Decimals.Form != ""}
+	return jobcontext.Decimals{Form: cmp.Or(n.Decimals.Form, r.DecimalForm())}
 }
 
 // hasLegacyKeys returns jobcontext.ForReader.LegacyKeys for a source. r may be nil.

@@ -108,8 +108,8 @@ func TestDebeziumDecimalThatTheJobDecodes(t *testing.T) {
 	t.Parallel()
 	p := newPayments(t)
 	of95935b5f := downgrade(t, p.run("Bdw=", "", inForm("base64")), "count")
-	upgraded := runner.WithRestore(p.run("Bdw=", "column=yen", of95935b5f))
-	p.run("Bdw=", "gets a decimal in Base64", upgraded)
+	upgraded := runner.WithRestore(p.run("Bdw=", "", of95935b5f))
+	p.run("Bdw=", "", upgraded)
 	switched := runner.WithRestore(p.run("1500", "the stored rows keep base64", upgraded, inForm("digits")))
 	p.run("1500", "", switched, inForm("digits"))
 }
@@ -117,21 +117,25 @@ func TestDebeziumDecimalThatTheJobDecodes(t *testing.T) {
 func TestDecimalsOfOtherJobsAreDigits(t *testing.T) {
 	t.Parallel()
 	p := newPayments(t)
-	ofD5441e0d := downgrade(t, p.run("1500", "gets the digits of a decimal"))
-	p.run("1500", "(Yen), the field gets digits", ofD5441e0d)
+	ofD5441e0d := downgrade(t, p.run("1500", ""))
+	p.run("1500", "", ofD5441e0d)
 }
 
-func TestCheckNamesTheDecimalFormOfTheGoldenSavepoints(t *testing.T) {
+func TestCheckWarnsOfAnotherDecimalFormThanTheGoldenSavepointsHave(t *testing.T) {
 	p, j := newPayments(t), stream.NewJob("payments")
 	stored := golden.Copy(t, "testdata/decimal-form", func() string { return p.run("Bdw=", "", inForm("base64")) })
 	p.build(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
 	for _, path := range []string{stored, "testdata/95935b5f"} {
-		found, err := local.CheckRestore(t.Context(), g, local.Options{RestorePath: path})
-		expect.NoError(t, err)
-		if len(found.Refusals) > 0 || !strings.Contains(strings.Join(found.Notes, "\n"), "(Yen), the field gets base64") {
-			t.Errorf("the check has found %+v", found)
+		for form, warns := range map[string]bool{"": false, "base64": false, "digits": true} {
+			g.SetDecimalForm(form)
+			found, err := local.CheckRestore(t.Context(), g, local.Options{RestorePath: path})
+			expect.NoError(t, err)
+			notes := strings.Join(found.Notes, "\n")
+			if len(found.Refusals) > 0 || strings.Contains(notes, "decimal") != warns || strings.Contains(notes, "the stored rows keep base64") != warns {
+				t.Errorf("with the form %q, the check has found %+v", form, found)
+			}
 		}
 	}
 }
