@@ -304,6 +304,14 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
+func TestMisspelledVariableOfAnyOptionIsAnError(t *testing.T) {
+	for _, o := range options {
+		if err := New().Environ([]string{Env(o.Key) + "X=1"}); err == nil {
+			t.Errorf("%sX is accepted", Env(o.Key))
+		}
+	}
+}
+
 func TestParseDuration(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"0": 0, "1500": 1500 * time.Millisecond, "10 s": 10 * time.Second, "500ms": 500 * time.Millisecond, " 1 min ": time.Minute,

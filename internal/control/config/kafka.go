@@ -33,7 +33,7 @@ const KafkaSourceMemory = "kafka.source.memory"
 var kafkaOptions = []*Option{
 	{Key: KafkaBrokers, Kind: brokers(), DefaultText: "localhost:9092",
 		Help: "Brokers of the Kafka sources and sinks. kafka.Brokers in the code overrides the file and the environment."},
-	{Key: KafkaClientID, VariableYields: true, Kind: text(), DefaultText: "kgo",
+	{Key: KafkaClientID, Kind: text(), DefaultText: "kgo",
 		Help: "The client id of the Kafka sources and sinks, by which brokers assign quotas. kgo.ClientID in the code overrides it."},
 	{Key: KafkaProtocol, Kind: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"), DefaultText: "derived from the other kafka.* keys",
 		Help: "Whether connections use TLS (SSL) and authentication (SASL). If it is not set, any kafka.ssl.* key enables TLS and a mechanism enables SASL."},
@@ -57,7 +57,7 @@ var kafkaOptions = []*Option{
 		Help: "SASL extensions that accompany the token of kafka.sasl.token-file or kafka.OAuthBearer, such as logicalCluster and identityPoolId for Confluent Cloud."},
 	{Key: KafkaCompression, Kind: choice("none", "gzip", "snappy", "lz4", "zstd"), DefaultText: "snappy",
 		Help: "The compression of the records that the Kafka sinks write. Azure Event Hubs needs none or gzip."},
-	{Key: jobcontext.DecimalFormKey, VariableYields: true, Kind: choice(jobcontext.DecimalDigits, jobcontext.DecimalBase64), DefaultText: "the form of the restored state, or digits",
+	{Key: jobcontext.DecimalFormKey, Kind: choice(jobcontext.DecimalDigits, jobcontext.DecimalBase64), DefaultText: "the form of the restored state, or digits",
 		Help: "What a string field of a row gets for a decimal in Debezium's JSON with a schema. Stored rows keep their form until they change."},
 	{Key: KafkaSourceMemory, Kind: size(), DefaultText: "16 mb per CPU and at least 64 mb, but at most 1/16 of the available memory",
 		Help: "Memory for the fetched and decompressed records of all Kafka sources and subtasks in the process. 0 selects the default."},

@@ -26,9 +26,6 @@ type Option struct {
 	// FlagYields is true if a flag of the job with the same name replaces the option's flag. Each flag
 	// that is added after a release needs it, because jobs may use its name.
 	FlagYields bool
-	// VariableYields is true if an unknown variable that resembles the option's causes only a warning, because
-	// the variable may be the job's own.
-	VariableYields bool
 	// Protects is true if the option configures a protection of the HTTP server. An empty variable is
 	// then an error and does not count as unset; see Set.CheckHTTP.
 	Protects bool

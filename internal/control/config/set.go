@@ -170,9 +170,9 @@ func (s *Set) unknown(origin Origin, key string) error {
 }
 
 // Environ applies the variables in environ ("NAME=value") that begin with WEIR_. An unknown
-// variable that resembles an option is an error, except with Option.VariableYields. Other unknown
-// variables may belong to another program, so they only cause a warning. Variables with empty values
-// are ignored, except by CheckHTTP. The variable of a removed key is an error.
+// variable that resembles an option is an error. Other unknown variables may belong to another
+// program, so they only cause a warning. Variables with empty values are ignored,
+// except by CheckHTTP. The variable of a removed key is an error.
 func (s *Set) Environ(environ []string) error {
 	var entries []Entry
 	var errs []error
@@ -199,12 +199,9 @@ func (s *Set) Environ(environ []string) error {
 			errs = append(errs, err)
 			continue
 		}
-		switch near := nearest(name, names); {
-		case near == "":
+		if near := nearest(name, names); near == "" {
 			s.warnf("environment: variable %s is not an option and is ignored", name)
-		case s.variables[near].VariableYields:
-			s.warnf("environment: variable %s is not an option and is ignored; did you mean %s?", name, near)
-		default:
+		} else {
 			errs = append(errs, fmt.Errorf("environment: unknown variable %s: did you mean %s?", name, near))
 		}
 	}
