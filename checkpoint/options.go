@@ -7,7 +7,6 @@ package checkpoint
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 )
 
@@ -99,10 +98,6 @@ type Options struct {
 	// checkpoints, savepoints and the ledger, as far as the umask allows. By default
 	// only owner and group have access. It applies to directories and HDFS.
 	WorldReadable bool
-	// PreferCheckpoint is accepted for configurations written for other
-	// engines and has no effect: recovery always prefers the newest checkpoint
-	// to a later savepoint, except that of a stop.
-	PreferCheckpoint bool
 }
 
 // Enabled reports whether the job has a checkpoint directory.
@@ -148,14 +143,6 @@ func (o *Options) Validate() error {
 		"Retention is %q: it must be %q, %q or %q", o.Retention, RetainAlways, DeleteOnCancel, DeleteAtEnd)
 	bad(o.EraseWithin < time.Second, "EraseWithin is %v: it must be at least 1s", o.EraseWithin)
 	return errors.Join(errs...)
-}
-
-// Warn logs a warning for each option that is set but has no effect.
-func (o *Options) Warn(log *slog.Logger) {
-	if o.PreferCheckpoint {
-		log.Warn("prefer-checkpoint has no effect: " +
-			"recovery always prefers the newest checkpoint to a later savepoint, except that of a stop")
-	}
 }
 
 func setDefault[T comparable](field *T, value T) {

@@ -1,8 +1,6 @@
 package checkpoint_test
 
 import (
-	"bytes"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -56,19 +54,6 @@ func TestValidateReportsAll(t *testing.T) {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%q is missing in:\n%v", part, err)
 		}
-	}
-}
-
-func TestPreferCheckpointWarns(t *testing.T) {
-	var out bytes.Buffer
-	log := slog.New(slog.NewTextHandler(&out, nil))
-	(&checkpoint.Options{}).Warn(log)
-	if out.Len() > 0 {
-		t.Errorf("warned of nothing: %s", &out)
-	}
-	(&checkpoint.Options{PreferCheckpoint: true}).Warn(log)
-	if !strings.Contains(out.String(), "prefer-checkpoint has no effect") {
-		t.Errorf("no warning: %q", &out)
 	}
 }
 

@@ -113,11 +113,11 @@ func TestACallOfCheckpointsThatDiscardsOptionsIsReported(t *testing.T) {
 	j.wantWarnings(1, "discards the earlier Interval, Dir;")
 }
 
-func TestTheWarningAboutPreferCheckpointIsTrue(t *testing.T) {
+func TestRestartPrefersTheCheckpointToALaterSavepoint(t *testing.T) {
 	var fail atomic.Bool
 	var last, resumed atomic.Int64
 	j := startWatched(t, func(j *stream.Job) {
-		j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), PreferCheckpoint: true})
+		j.Checkpoints(checkpoint.Options{Dir: t.TempDir()})
 		j.Restarts(checkpoint.FixedDelay{Attempts: 1, Delay: time.Millisecond})
 		stream.To(stream.TryMap(endlessNumbers(j), func(n int64) (int64, error) {
 			if n <= last.Swap(n) {
@@ -141,7 +141,6 @@ func TestTheWarningAboutPreferCheckpointIsTrue(t *testing.T) {
 	if resumed.Load() >= saved {
 		t.Errorf("the job resumed at record %d, but its checkpoint is before %d", resumed.Load(), saved)
 	}
-	j.wantWarnings(1, "prefers the newest checkpoint to a later savepoint")
 }
 
 func TestFlinksKeysNameTheirCounterparts(t *testing.T) {

@@ -317,9 +317,6 @@ func codeEntries(o stream.JobOptions) []config.Entry {
 	if c.WorldReadable {
 		es.text(config.WorldReadable, "true")
 	}
-	if c.PreferCheckpoint {
-		es.text(config.PreferCheckpoint, "true")
-	}
 	if o.Restart != nil {
 		es.restart(checkpoint.DefaultRestart(o.Restart, true))
 	}

@@ -186,8 +186,8 @@ func TestFileErrors(t *testing.T) {
 		{"jitter", "restart-strategy.exponential-delay.jitter-factor: 1.5", `a number from 0 to 1`},
 		{"nan", "restart-strategy.exponential-delay.backoff-multiplier: nan", `a number, at least 1`},
 		{"mode", "execution.checkpointing.mode: ALMOST_ONCE", `one of EXACTLY_ONCE, AT_LEAST_ONCE`},
-		{"boolean", "execution.checkpointing.prefer-checkpoint-for-recovery: 1", `must be true or false`},
-		{"size", "state.memory.budget: plenty", `a size such as 512 mb`},
+		{"boolean", "execution.checkpointing.incremental: 1", `must be true or false`},
+		{"size", "state.backend.heap.memory: plenty", `a size such as 512 mb`},
 		{"backend", "state.backend.type: tape", `state.backend.type = "tape": must be one of heap, lsm`},
 		{"no value", "parallelism.default:", `file f:1: "parallelism.default" has no value`},
 		{"list", "parallelism.default: [1, 2]", `file f:1: "parallelism.default": a list is not allowed`},
@@ -231,12 +231,12 @@ execution.checkpointing.prefer-checkpoint-for-recovery: true
 		}
 	}
 	want := []string{
+		"file f: these keys configure a Flink cluster and have no effect here: execution.checkpointing.prefer-checkpoint-for-recovery",
 		"file f:1: state.backend is the old name of state.backend.type; use the new name",
 		"file f:2: state.checkpoints.dir is the old name of execution.checkpointing.dir; use the new name",
 		"file f:3: state.checkpoints.num-retained is the old name of execution.checkpointing.num-retained; use the new name",
 		"file f:4: state.savepoints.dir is the old name of execution.checkpointing.savepoint-dir; use the new name",
 		"file f:5: execution.savepoint.path is the old name of execution.state-recovery.path; use the new name",
-		"file f:6: execution.checkpointing.prefer-checkpoint-for-recovery: it has no effect: recovery always prefers the newest checkpoint to a later savepoint, except that of a stop",
 	}
 	if got := s.Warnings(); !slices.Equal(got, want) {
 		t.Errorf("warnings:\n%s", strings.Join(got, "\n"))

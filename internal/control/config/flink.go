@@ -26,6 +26,7 @@ var clusterNamespaces = []string{
 	"execution.attached", "execution.shutdown-on-attached-exit", "execution.target",
 	"execution.checkpointing.aligned-checkpoint-timeout", "execution.checkpointing.data-inline-threshold",
 	"execution.checkpointing.local-backup", "execution.checkpointing.snapshot-compression",
+	"execution.checkpointing.prefer-checkpoint-for-recovery",
 	"execution.checkpointing.unaligned", "execution.checkpointing.write-buffer-size",
 	"execution.state-recovery.from-local",
 	"pipeline.classpaths", "pipeline.generic-types", "pipeline.jars", "pipeline.object-reuse",

@@ -31,8 +31,6 @@ type Option struct {
 	Protects bool
 	// Old lists deprecated keys, which are accepted with a warning.
 	Old []string
-	// Note, if not empty, is a warning that is issued whenever the option is set.
-	Note string
 	// Specials are values that Flink accepts and Kind does not.
 	Specials []Special
 }

@@ -11,6 +11,7 @@ var removedKeys = map[string]string{
 		"If the key was number, first give the type the methods of driver.Valuer and sql.Scanner, which keep its Go number",
 	"state.json-form": "delete it; state is stored field by field, and a restore converts stored JSON. If a state relies on its json tags " +
 		"or JSON methods, give it state.Codec(codec.JSON[T]()), or give its operator stream.RecordCodec(codec.JSON[T]())",
+	"state.memory.budget": "rename it to " + HeapMemory,
 }
 
 // removedKeyError returns the error for setting a removed key, or nil if key was never removed.

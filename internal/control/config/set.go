@@ -126,9 +126,6 @@ func (s *Set) put(o *Option, e Entry, origin Origin) error {
 	if err != nil {
 		return &BadValue{Key: e.Key, Value: o.Kind.shown(e.Text), Allowed: o.Kind.Allowed, Origin: origin}
 	}
-	if o.Note != "" {
-		s.warnf("%s: %s: %s", origin, e.Key, o.Note)
-	}
 	s.values[o.Key] = Value{Option: o, Text: o.Kind.shown(format(parsed)), Origin: origin, parsed: parsed}
 	return nil
 }

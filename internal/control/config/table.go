@@ -39,7 +39,6 @@ const (
 	CheckpointTolerable   = "execution.checkpointing.tolerable-failed-checkpoints"
 	CheckpointRetained    = "execution.checkpointing.num-retained"
 	CheckpointRetention   = "execution.checkpointing.externalized-checkpoint-retention"
-	PreferCheckpoint      = "execution.checkpointing.prefer-checkpoint-for-recovery"
 	RestorePath           = "execution.state-recovery.path"
 	ClaimMode             = "execution.state-recovery.claim-mode"
 	StateRequired         = recovery.StateRequiredKey
@@ -180,9 +179,6 @@ var options = append([]*Option{
 		Help: "Number of completed checkpoints to retain, unless they are older than half of state.erase-within."},
 	{Key: CheckpointRetention, Kind: choice(RetainAlways, DeleteOnCancel, DeleteAlways, "retain="+RetainAlways, "delete-on-cancel="+DeleteOnCancel, "delete="+DeleteAlways), Default: RetainAlways,
 		Help: "What happens to checkpoints when the job ends: they are always retained, deleted if the job is cancelled, or deleted."},
-	{Key: PreferCheckpoint, Kind: boolean(), Default: "false",
-		Note: "it has no effect: recovery always prefers the newest checkpoint to a later savepoint, except that of a stop",
-		Help: "Has no effect; accepted for old configurations."},
 	{Key: RestorePath, Kind: text(), DefaultText: "the job's newest snapshot, if there is one", Flag: "restore", Short: "s", Arg: "PATH", Old: []string{"execution.savepoint.path"},
 		Help: "Restore from this checkpoint or savepoint (its directory or its _metadata file). It applies once: rerunning the same command resumes from the job's newest snapshot."},
 	{Key: ClaimMode, Kind: choice(NoClaim, Claim), Default: NoClaim, Flag: "claim-mode", Arg: "MODE", Old: []string{"execution.savepoint-restore-mode"},
@@ -213,7 +209,7 @@ var options = append([]*Option{
 	{Key: StateBackend, Kind: backend(), Default: Heap,
 		Flag: "state-backend", Arg: "NAME", Old: []string{"state.backend"},
 		Help: "Where keyed state is stored. heap (Flink's hashmap) keeps it in memory. lsm (in place of Flink's rocksdb) spills state that does not fit in memory to local disk."},
-	{Key: HeapMemory, Kind: size(), DefaultText: "75% of the memory available to the process", Old: []string{"state.memory.budget"},
+	{Key: HeapMemory, Kind: size(), DefaultText: "75% of the memory available to the process",
 		Help: "Memory limit for keyed state with the heap backend, across all subtasks. Above it, the job fails with an error that names the largest states, before the operating system kills the process. On macOS and Windows there is no limit by default."},
 	{Key: LSMMemory, Kind: size(), DefaultText: "40% of the memory available to the process",
 		Help: "Memory budget of the lsm backend, across all subtasks. The process needs twice this amount plus 128 mb, and more with hundreds of keyed subtasks or with very large values. On macOS and Windows the default is 1 gb."},
