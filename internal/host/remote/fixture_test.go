@@ -145,6 +145,7 @@ func (f *fixture) start() *execution {
 	var err error
 	c.Plan, err = testhost.PlanOf(job)
 	f.must(err)
+	c.Plan.Fingerprint = cmp.Or(f.host.Plan.Fingerprint, c.Plan.Fingerprint)
 	copy(c.Plan.Parallelism, f.byStage)
 	c.Launch = testhost.Goroutines(func(slot int) remote.Job {
 		own := job

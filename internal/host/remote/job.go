@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 )
@@ -99,7 +101,8 @@ func (j Job) layouts() (separate, shared *graph.Layout, err error) {
 }
 
 // Fingerprint summarizes the vertices, stages, operators, edges and record types of a layout from Check. It
-// does not depend on the parallelism. Released jars that name an installed binary hold it, so its format must stay.
+// does not depend on the parallelism. It begins with the release, because the shim in a jar is tested only with
+// the binaries of its own release.
 func (j Job) Fingerprint(layout *graph.Layout) string {
 	h, plan := sha256.New(), layout.Plan
 	if layout.Shared {
@@ -117,8 +120,11 @@ func (j Job) Fingerprint(layout *graph.Layout) string {
 			fmt.Fprintf(h, " %q\n", codec.Signature())
 		}
 	}
-	return fmt.Sprintf("%x", h.Sum(nil)[:16])
+	return fmt.Sprintf("%s%x", releasePrefix, h.Sum(nil)[:16])
 }
+
+// releasePrefix begins each fingerprint of this release.
+var releasePrefix = fmt.Sprintf("release-%d-", snapshot.Release)
 
 // prepare applies the defaults and normalizes the locations. The caller must close the opener if it uses it.
 func (j *Job) prepare() (*location.Opener, error) {
@@ -139,7 +145,7 @@ func (j *Job) planOptions(layout *graph.Layout, byVertex []int) master.PlanOptio
 
 // identity is what a process knows about its job before an attempt begins.
 type identity struct {
-	// layouts is keyed by fingerprint. The host has chosen the layout, possibly with the jar of an earlier release.
+	// layouts is keyed by fingerprint. The host has chosen the layout.
 	layouts map[string]*graph.Layout
 	// err is the reason why the job cannot run.
 	err error
@@ -162,6 +168,8 @@ func (id identity) check(f *frame.Fields) (*graph.Layout, error) {
 		return nil, id.err
 	case version != frame.Version:
 		return nil, fmt.Errorf("the host speaks protocol %d, but this binary speaks %d: submit the job with the binary that the cluster runs", version, frame.Version)
+	case !strings.HasPrefix(fingerprint, releasePrefix):
+		return nil, errors.New("the jar was written with another release of Weir than this binary: write the jar again with the binary that the cluster runs")
 	case id.layouts[fingerprint] == nil:
 		return nil, errors.New("this process has built another job than the one that was submitted: use the same program, and do not let the job's operators depend on the environment or on local files")
 	}

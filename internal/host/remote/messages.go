@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// revision numbers the form of the messages and records that the processes of an attempt exchange. Unlike
-// frame.Version and the fingerprint, it is not stored in a jar, so a release may raise it.
+// revision numbers the form of the messages and records that the processes of an attempt exchange. It tells
+// apart the commits between two releases, which have the same fingerprint.
 const revision = 4
 
 // errMixedReleases is not fatal, because it ends when the installed binary has been replaced on all machines.

@@ -77,6 +77,19 @@ func TestChildWithAnotherJobIsFatal(t *testing.T) {
 	}
 }
 
+func TestJarOfAnotherReleaseIsFatal(t *testing.T) {
+	t.Parallel()
+	const hash = "b210d0836c0e49cce1445517725fc677"
+	for name, fingerprint := range map[string]string{"without a release": hash, "of a later release": "release-1000-" + hash} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.countAndSum(newFeed(10))
+			f.host.Plan.Fingerprint = fingerprint
+			f.start().wantFailure(true, "the jar was written with another release of Weir")
+		})
+	}
+}
+
 func TestCheckpointDirectoryThatAWorkerDoesNotSeeIsFatal(t *testing.T) {
 	f := newFixture(t)
 	f.countAndSum(newFeed(10))

@@ -48,7 +48,7 @@ func TestOnlyALargeJobSharesVertices(t *testing.T) {
 	}
 }
 
-// A released jar has a vertex for each stage, whatever its installed binary would choose.
+// The jar fixes the vertices, whatever its installed binary would choose.
 func TestChildrenFollowTheLayoutOfTheHost(t *testing.T) {
 	f, in := newFixture(t), newFeed(200).release(200)
 	f.countAndSum(in)

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/encoding/wire"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -18,7 +17,7 @@ type row[K comparable, V any] struct {
 	// nothing to delete.
 	Inserted bool `json:"-"`
 	// Partial is true for a repeated row that stems from stored rows which are not whole; see repeat.go.
-	Partial wire.AddedFlag `json:"-"`
+	Partial bool `json:"-"`
 }
 
 // envelope is a change on its way between the operators of one call.
@@ -79,7 +78,7 @@ func (t *Type) read(row erased.Ref) change {
 }
 
 func (t *Type) isPartial(row erased.Ref) bool {
-	return bool(*erased.As[wire.AddedFlag](t.fields.partial.In(row)))
+	return *erased.As[bool](t.fields.partial.In(row))
 }
 
 // Envelopes describes the envelopes of the rows of one Type. It is immutable.
@@ -149,7 +148,7 @@ func newOutput(to *stage.Emitter, rows *Type, envelopes *Envelopes) output {
 	o.key, o.value = rows.fields.key.In(row), rows.fields.value.In(row)
 	o.flags.deleted = erased.As[bool](rows.fields.deleted.In(row))
 	o.flags.inserted = erased.As[bool](rows.fields.inserted.In(row))
-	o.flags.partial = (*bool)(erased.As[wire.AddedFlag](rows.fields.partial.In(row)))
+	o.flags.partial = erased.As[bool](rows.fields.partial.In(row))
 	return o
 }
 

@@ -1,8 +1,7 @@
 package frame
 
 // Version is the version of all that the host reads and writes. It does not cover the bytes that the host only
-// passes from one child to another, because all children run one binary. The shim of a released jar can start a
-// newer installed binary, which must therefore accept this version.
+// passes from one child to another, because all children run one binary.
 const Version = 2
 
 // Type is the type of a frame.
