@@ -30,7 +30,7 @@ type csvConfig struct {
 	maxColumns int
 	numbers    numberStyle
 	order      dateOrder
-	nulls      *[]string      // The released CSVOption mentions this struct, so it must stay comparable.
+	nulls      []string
 	zone       *time.Location // nil: UTC, with a warning
 }
 
@@ -72,14 +72,7 @@ func SkipEmptyRows() CSVOption { return func(c *csvConfig) { c.skipEmpty = true 
 // is undecodable. Case matters, and spaces around the value do not. For a string or a pointer to a
 // string, a value in quotes is always text. By default only the empty value is missing.
 func NullValues(texts ...string) CSVOption {
-	return func(c *csvConfig) { c.nulls = new(append(c.nullValues(), texts...)) }
-}
-
-func (c *csvConfig) nullValues() []string {
-	if c.nulls == nil {
-		return nil
-	}
-	return *c.nulls
+	return func(c *csvConfig) { c.nulls = append(c.nulls, texts...) }
 }
 
 // DecimalComma reads 1,5 as one and a half. A number with a decimal point is then undecodable.

@@ -24,7 +24,7 @@ type cellParser struct {
 }
 
 func newCellParser(c *csvConfig, warn func(string)) *cellParser {
-	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn, c.nullValues()}
+	return &cellParser{c.numbers, timeParser{order: c.order, zone: c.zone, warn: warn}, warn, c.nulls}
 }
 
 var errEmpty = errors.New("the value is empty; a field that is a pointer takes it as nil")

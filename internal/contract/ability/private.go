@@ -37,7 +37,7 @@ const (
 // The zero value declares nothing.
 type Declaration struct {
 	owner reflect.Type
-	// private is a pointer, so that the released types that embed a Declaration stay comparable.
+	// private is a pointer, so that the connectors that embed a Declaration are comparable.
 	private *Private
 	// keyOrder and writes are no part of Private, because they also hold for a type that embeds the sink.
 	keyOrder bool

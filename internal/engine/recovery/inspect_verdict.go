@@ -11,7 +11,7 @@ import (
 )
 
 // end describes how attempt n ended, and returns the time if the ledger has it. The texts are
-// released values of `weir checkpoints --output json`, which programs compare, so they must not
+// the values of `weir checkpoints --output json`, which programs compare, so they must not
 // change. The command rewords them for its text output.
 func (h *history) end(n int64) (text string, at *time.Time) {
 	if r, ok := h.final[n]; ok {

@@ -67,9 +67,10 @@ func (a *aligner) report(now, own, emitted int64, idle bool) {
 }
 
 // raise reports for an active subtask whose own splits have no watermark. Such a subtask may let the group read
-// further, but never pauses it anew, because released programs may rely on that. If it gets no file of a hybrid source,
-// is idle and then gets an empty partition, for example, the job keeps reading. So the subtask stays idle in the group,
-// and this report starts no interval, which would delay the report that it is idle.
+// further, but never pauses it again: it may have nothing to read, as with an empty partition after the switch of a
+// hybrid source, and the group would then wait indefinitely. Alignment only limits memory, which is not worth a
+// stall. A subtask that was idle therefore stays idle in the group, and this report starts no interval, which would
+// delay the report that it is idle.
 func (a *aligner) raise() {
 	if !a.reportedIdle && a.holdsAt > a.reportedWatermark {
 		a.send(false)
