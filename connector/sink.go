@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/storage"
 )
 
 // Delivery is the delivery guarantee of a sink.
@@ -45,7 +46,8 @@ type Sink[T, C any] interface {
 // NoCommit is the committable type of sinks that have no committables.
 type NoCommit struct{}
 
-// SinkContext gives a [Writer] access to the engine.
+// SinkContext gives a [Writer] access to the engine. It may gain methods, so a wrapper embeds it, and a test uses
+// the Context of package connectortest.
 type SinkContext interface {
 	// Context returns a context that is canceled when the attempt ends.
 	Context() context.Context
@@ -70,6 +72,13 @@ type SinkContext interface {
 	CheckpointInterval() time.Duration
 	// CheckpointTimeout returns the job's checkpoint timeout, or zero if checkpoints are disabled.
 	CheckpointTimeout() time.Duration
+	// SinkStorage returns a directory in the job's checkpoint storage that belongs to this sink.
+	// All writers, committers and attempts of the sink share it. The engine neither deletes its
+	// blobs nor copies them into savepoints, so the sink must delete what it no longer needs.
+	SinkStorage() storage.Blobs
+	// FirstCheckpoint returns the lowest checkpoint id that this attempt can use. Every checkpoint
+	// that an earlier attempt has completed in the same directory has a lower id.
+	FirstCheckpoint() int64
 	// Count adds n to a named counter of the sink.
 	Count(name string, n int64)
 }
@@ -98,8 +107,8 @@ type Writer[T, C any] interface {
 	Close() error
 }
 
-// CommitterContext gives a [Committer] access to the engine. Logger, Job, Lineage, Attempt,
-// Operator and Count behave as in [SinkContext].
+// CommitterContext gives a [Committer] access to the engine, and may gain methods too. Logger, Job, Lineage,
+// Attempt, Operator, SinkStorage, FirstCheckpoint and Count behave as in [SinkContext].
 type CommitterContext interface {
 	Logger() *slog.Logger
 	Job() string
@@ -111,6 +120,8 @@ type CommitterContext interface {
 	// and including LastAttempt: the directory may be a copy, and the original job may still run
 	// under the same lineage.
 	FormerLineages() []FormerLineage
+	SinkStorage() storage.Blobs
+	FirstCheckpoint() int64
 	Count(name string, n int64)
 }
 

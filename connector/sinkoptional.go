@@ -3,8 +3,6 @@ package connector
 import (
 	"context"
 	"time"
-
-	"github.com/weirstream/weir/storage"
 )
 
 // CompletionListener is an optional interface of a [Writer] that needs to know which of its
@@ -32,16 +30,4 @@ type Finisher interface {
 	// calls it before Flush at the end of the input, and at the barrier of a savepoint or of a final
 	// snapshot. More records may follow.
 	Finish(ctx context.Context) error
-}
-
-// StorageContext is an optional interface of a [SinkContext] and of a [CommitterContext]. The
-// contexts of the engine and of package connectortest implement it.
-type StorageContext interface {
-	// SinkStorage returns a directory in the job's checkpoint storage that belongs to this sink.
-	// All writers, committers and attempts of the sink share it. The engine neither deletes its
-	// blobs nor copies them into savepoints, so the sink must delete what it no longer needs.
-	SinkStorage() storage.Blobs
-	// FirstCheckpoint returns the lowest checkpoint id that this attempt can use. Every checkpoint
-	// that an earlier attempt has completed in the same directory has a lower id.
-	FirstCheckpoint() int64
 }

@@ -27,8 +27,8 @@
 // checkpoint stores. When the checkpoint is complete, the sink's single [Committer] publishes them.
 //
 // A writer may also be a [TimedFlusher], a [Finisher] or a [CompletionListener], a committer an
-// [Inspector], and a sink [ProcessBound]. [StorageContext] gives a sink its own directory in the
-// checkpoint storage.
+// [Inspector], and a sink [ProcessBound]. The contexts of both give a sink its own directory in
+// the checkpoint storage.
 //
 // # Errors
 //

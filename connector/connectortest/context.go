@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/storage"
 )
 
-// Context is a fake of the engine's side of a connector. It implements [connector.SinkContext],
-// [connector.CommitterContext] and [connector.StorageContext], and configures a [SourceRun]. The
-// zero value of each field is usable.
+// Context is a fake of the engine's side of a connector. It implements [connector.SinkContext]
+// and [connector.CommitterContext], and configures a [SourceRun]. The zero value of each field is
+// usable.
 type Context struct {
 	Ctx           context.Context
 	Log           *slog.Logger

@@ -30,20 +30,9 @@ func parseLineageNote(data []byte) (n lineageNote, err error) {
 	return n, err
 }
 
-// noteStorage returns the sink's checkpoint storage, or nil if the context has none.
-func (c *committer) noteStorage() storage.Blobs {
-	if s, ok := c.ctx.(connector.StorageContext); ok {
-		return s.SinkStorage()
-	}
-	return nil
-}
-
 // readNotes adds the noted lineages to c.inherited and returns the names of the notes.
 func (c *committer) readNotes(ctx context.Context) (names []string, _ error) {
-	blobs := c.noteStorage()
-	if blobs == nil {
-		return nil, nil
-	}
+	blobs := c.ctx.SinkStorage()
 	err := blobs.List(ctx, noteDir, func(name string, _ int64) error {
 		data, err := blobs.Get(ctx, name)
 		if errors.Is(err, storage.ErrNotFound) {
@@ -68,9 +57,9 @@ func (c *committer) readNotes(ctx context.Context) (names []string, _ error) {
 
 // replaceNotes writes the note of this attempt and deletes the notes whose files are finished.
 func (c *committer) replaceNotes(ctx context.Context, finished []string) error {
-	blobs := c.noteStorage()
+	blobs := c.ctx.SinkStorage()
 	own := fmt.Sprintf("%s/%s-%d", noteDir, escapeElement(c.ctx.Lineage()), c.ctx.Attempt())
-	if blobs != nil && c.config.rollAge > 0 {
+	if c.config.rollAge > 0 {
 		note := lineageNote{formatVersion, c.ctx.Lineage(), c.ctx.Attempt()}
 		if err := blobs.Put(ctx, own, func(w io.Writer) error { return json.NewEncoder(w).Encode(note) }); err != nil {
 			return fmt.Errorf("write the note about open files: %w", err)

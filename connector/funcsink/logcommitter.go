@@ -73,9 +73,6 @@ type logCommitter struct {
 }
 
 func newLogCommitter(ctx connector.CommitterContext, records codec.Format, publish publishFunc) (connector.Committer[writeahead.Committable], error) {
-	if storage, ok := ctx.(connector.StorageContext); ok {
-		ctx = logContext{ctx, storage}
-	}
 	c := &logCommitter{}
 	inner, err := newLog(records, func(ctx context.Context, part *writeahead.Batch[[]byte]) error {
 		err := publish(ctx, part)
@@ -84,7 +81,7 @@ func newLogCommitter(ctx connector.CommitterContext, records codec.Format, publi
 			c.cancel()
 		}
 		return err
-	}).NewCommitter(ctx)
+	}).NewCommitter(logContext{ctx})
 	if err != nil {
 		return nil, err
 	}
@@ -104,10 +101,7 @@ func (c *logCommitter) Commit(ctx context.Context, committables []writeahead.Com
 }
 
 // logContext drops the log's count of published records, which is a count of entries.
-type logContext struct {
-	connector.CommitterContext
-	connector.StorageContext
-}
+type logContext struct{ connector.CommitterContext }
 
 func (c logContext) Count(name string, n int64) {
 	if name != publishedCounter {

@@ -40,8 +40,7 @@ func (p *publisher) UseRecordedMarkers(recorded func(context.Context, writeahead
 func (p *publisher) chain(key writeahead.Key) *chain {
 	if p.chains[key] == nil {
 		id := markerID(key)
-		blobs := p.committer.(connector.StorageContext).SinkStorage() // Package writeahead requires the interface.
-		p.chains[key] = &chain{key: key, id: id, intents: newIntents(blobs, id, p.committer.Attempt())}
+		p.chains[key] = &chain{key: key, id: id, intents: newIntents(p.committer.SinkStorage(), id, p.committer.Attempt())}
 	}
 	return p.chains[key]
 }

@@ -1,14 +1,11 @@
 package kafka
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/storage"
 )
 
 // Kafka aborts a transaction that is not committed within its timeout, even if a completed checkpoint lists it. A
@@ -65,13 +62,4 @@ func (t Transaction) writtenBy() (prefix string, key subtaskKey) {
 	_, name, _ := ParseTransactionalID(t.ID)
 	key = subtaskKey{writeahead.Key{Lineage: name.Lineage, Operator: name.Operator}, name.Subtask}
 	return strings.TrimSuffix(t.ID, "."+name.String()), key
-}
-
-// sinkStorage returns the sink's folder in the checkpoint storage from the context of a writer or a committer.
-func sinkStorage(ctx any) (storage.Blobs, error) {
-	s, ok := ctx.(connector.StorageContext)
-	if !ok {
-		return nil, invalid(fmt.Sprintf("kafka sink: the context %T has no checkpoint storage; a wrapper of a context must implement connector.StorageContext", ctx))
-	}
-	return s.SinkStorage(), nil
 }

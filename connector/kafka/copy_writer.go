@@ -24,17 +24,13 @@ type copyWriter struct {
 }
 
 // newCopyWriter returns a writer for a subtask that may have inFlight bytes in its Kafka client; 0 means no limit.
-func newCopyWriter(ctx connector.SinkContext, inFlight int) (*copyWriter, error) {
-	blobs, err := sinkStorage(ctx)
-	if err != nil {
-		return nil, err
-	}
+func newCopyWriter(ctx connector.SinkContext, inFlight int) *copyWriter {
 	// The uploads of a subtask hold as much as its client, so their memory follows the CPUs and not the parallelism.
 	segmentBytes := cmp.Or(inFlight, maxInFlight) / segmentlog.MaxUploads
 	return &copyWriter{
-		log: segmentlog.NewWriter(ctx, blobs, segmentBytes, logRecordCodec{}.Format()),
+		log: segmentlog.NewWriter(ctx, ctx.SinkStorage(), segmentBytes, logRecordCodec{}.Format()),
 		key: subtaskKey{writeahead.Key{Lineage: ctx.Lineage(), Operator: ctx.Operator()}, ctx.Subtask()},
-	}, nil
+	}
 }
 
 // append copies records. It must precede their production, because the client changes them.

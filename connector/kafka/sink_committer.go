@@ -67,10 +67,6 @@ func (g givenCoordinator) NewCoordinator(connector.CommitterContext) (twophase.C
 }
 
 func newCommitter(ctx connector.CommitterContext, config *sinkConfig) (connector.Committer[committable], error) {
-	blobs, err := sinkStorage(ctx)
-	if err != nil {
-		return nil, err
-	}
 	coord, err := newCoordinator(ctx, config)
 	if err != nil {
 		return nil, err
@@ -79,6 +75,7 @@ func newCommitter(ctx connector.CommitterContext, config *sinkConfig) (connector
 	if err != nil {
 		return nil, err
 	}
+	blobs := ctx.SinkStorage()
 	c := &committer{ctx: ctx, config: config, twoPhase: twoPhase, coordinator: coord, blobs: blobs, notes: hangingNotes{blobs: blobs}}
 	c.hanging = hangingCheck{txnClient: coord.txnClient, log: ctx.Logger(), beforeCommit: c.notes.store}
 	return c, nil

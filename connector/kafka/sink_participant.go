@@ -78,9 +78,7 @@ func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*part
 		return nil, errors.Join(err, p.Close())
 	}
 	if c.keepsCopies() {
-		if p.copies, err = newCopyWriter(ctx, o.chunks.limit); err != nil {
-			return nil, errors.Join(err, p.Close())
-		}
+		p.copies = newCopyWriter(ctx, o.chunks.limit)
 	}
 	p.linger = txnLinger{interval: ctx.CheckpointInterval(), limit: o.chunks.limit}
 	p.endTxn = o.targets.apis.endTxnVersion()

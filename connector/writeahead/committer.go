@@ -44,9 +44,9 @@ type committer struct {
 	retention retention
 }
 
-func newCommitter(ctx connector.CommitterContext, s connector.StorageContext, c *config, d destination) *committer {
+func newCommitter(ctx connector.CommitterContext, c *config, d destination) *committer {
 	return &committer{
-		ctx: ctx, config: c, blobs: s.SinkStorage(), destination: d, firstCheckpoint: s.FirstCheckpoint(),
+		ctx: ctx, config: c, blobs: ctx.SinkStorage(), destination: d, firstCheckpoint: ctx.FirstCheckpoint(),
 		cursors: map[string]*cursor{},
 	}
 }

@@ -134,23 +134,10 @@ func (s *Sink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Comm
 
 // NewCommitter creates the committer. It opens the publisher at its first use.
 func (s *Sink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[Committable], error) {
-	storage, err := s.storageOf(ctx)
-	if err != nil {
-		return nil, err
+	if s.err != nil {
+		return nil, s.err
 	}
-	return newCommitter(ctx, storage, &s.config, &typedDestination[T]{sink: s, ctx: ctx, blobs: storage.SinkStorage()}), nil
-}
-
-// storageOf checks the options and returns the storage part of a context.
-func (c *config) storageOf(ctx any) (connector.StorageContext, error) {
-	if c.err != nil {
-		return nil, c.err
-	}
-	storage, ok := ctx.(connector.StorageContext)
-	if !ok {
-		return nil, connector.Fatal(fmt.Errorf("write-ahead sink: the context %T has no checkpoint storage; a wrapper of a context must implement connector.StorageContext", ctx))
-	}
-	return storage, nil
+	return newCommitter(ctx, &s.config, &typedDestination[T]{sink: s, ctx: ctx, blobs: ctx.SinkStorage()}), nil
 }
 
 // typedDestination adapts a Publisher to the committer, which has no type parameter.

@@ -24,15 +24,14 @@ type Writer[T any] struct {
 
 // OpenWriter is NewWriter with a concrete result.
 func (s *Sink[T]) OpenWriter(ctx connector.SinkContext) (*Writer[T], error) {
-	storage, err := s.storageOf(ctx)
-	if err != nil {
-		return nil, err
+	if s.err != nil {
+		return nil, s.err
 	}
 	records := s.records
 	if binder, ok := records.(codec.ContextBinder[T]); ok {
 		records = binder.WithContext(ctx.Context())
 	}
-	log := newLogWriter(ctx, storage.SinkStorage(), &s.config, records.Format())
+	log := newLogWriter(ctx, ctx.SinkStorage(), &s.config, records.Format())
 	return &Writer[T]{log: log, records: records, key: s.key, deadLetter: s.deadLetter}, nil
 }
 

@@ -210,6 +210,19 @@ func TestUnavailableCodecDoesNotRejectRecords(t *testing.T) {
 	j.wantRows(1)
 }
 
+func TestWrappersOfTheContextsKeepTheStorage(t *testing.T) {
+	j := newJob(t)
+	ctx := &connectortest.Context{Ctx: t.Context()}
+	writer, err := j.sink.OpenWriter(struct{ connector.SinkContext }{ctx})
+	j.check(err)
+	committer, err := j.sink.NewCommitter(struct{ connector.CommitterContext }{ctx})
+	j.check(err)
+	a := &attempt{job: j, ctx: ctx, writer: writer, committer: committer}
+	j.check(a.commit(a.barrier(1, 2)))
+	j.check(errors.Join(writer.Close(), committer.Close()))
+	j.wantRows(1, 2)
+}
+
 func commitWith[T any](t *testing.T, sink *Sink[T], ctx *connectortest.Context, held []Committable) error {
 	t.Helper()
 	committer, err := sink.NewCommitter(ctx)

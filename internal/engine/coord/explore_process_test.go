@@ -440,4 +440,6 @@ func (c sinkContext) Subtask() int                              { return c.subta
 func (c sinkContext) Parallelism() int                          { return c.p.u.sc.subtasks }
 func (sinkContext) CheckpointInterval() time.Duration           { return time.Second }
 func (sinkContext) CheckpointTimeout() time.Duration            { return time.Second }
+func (c sinkContext) FirstCheckpoint() int64                    { return c.attempt.NextID }
+func (sinkContext) SinkStorage() storage.Blobs                  { return nil } // The simulated sink stores nothing.
 func (sinkContext) Count(string, int64)                         {}

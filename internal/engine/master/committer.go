@@ -81,7 +81,7 @@ func (m *Master) Close() {
 	}
 }
 
-// committerContext implements connector.CommitterContext and connector.StorageContext.
+// committerContext implements connector.CommitterContext.
 type committerContext struct {
 	cfg     *Config
 	attempt *recovery.Attempt

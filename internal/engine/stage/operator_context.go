@@ -90,7 +90,7 @@ type Context struct {
 	Restarted bool
 	// CheckpointInterval and CheckpointTimeout are in milliseconds, and 0 without checkpoints.
 	CheckpointInterval, CheckpointTimeout int64
-	// SinkStorage and FirstCheckpoint are as in connector.StorageContext. They are set for sinks.
+	// SinkStorage and FirstCheckpoint are as in connector.SinkContext. They are set for sinks.
 	SinkStorage     storage.Blobs
 	FirstCheckpoint int64
 	// PublishFrom is the event time before which a sink holds back results, or nil.

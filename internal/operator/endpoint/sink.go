@@ -161,7 +161,7 @@ func (o *sinkOp) Close() error {
 	return nil
 }
 
-// sinkContext is a connector.SinkContext and a connector.StorageContext over an operator's context.
+// sinkContext is a connector.SinkContext over an operator's context.
 type sinkContext struct{ connectorContext }
 
 func (s sinkContext) Logger() *slog.Logger { return s.c.Logger }

@@ -53,7 +53,7 @@ func fileName(s string) string {
 	return fmt.Sprintf("%s_%08x", clean[:min(len(clean), longest)], checksum([]byte(s)))
 }
 
-// SinkDir returns the directory in which a sink keeps its own blobs; see connector.StorageContext.
+// SinkDir returns the directory in which a sink keeps its own blobs; see connector.SinkContext.
 func SinkDir(job, operator string) string { return job + "/sinks/" + fileName(operator) }
 
 // DirInfo is a snapshot directory of a job. The snapshot may be incomplete.
