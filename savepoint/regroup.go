@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -60,8 +59,6 @@ func (w *Writer) checkMovable(p *plannedOperator) error {
 		return errors.New("it was added with another; call SetMaxParallelism before Bootstrap")
 	case p.write != nil:
 		return errors.New("it is also edited; write the edit first, and change the max parallelism of the result")
-	case w.from.meta.IsNewer():
-		return fmt.Errorf("it was %w", newer.Errorf("its state may depend on key groups in other ways"))
 	case w.meta.KeyHash != keygroup.HashName:
 		return fmt.Errorf("its keys are hashed with %q, which this version does not support", w.meta.KeyHash)
 	case op.KeyFormat == nil || keygroup.Check(op.Parallelism, op.MaxParallelism) != nil:

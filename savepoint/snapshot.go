@@ -26,7 +26,8 @@ var (
 	// ErrDamaged means that a checksum does not match: bytes changed after they were written.
 	// Verify lists all corruption.
 	ErrDamaged = snapshot.ErrChecksum
-	// ErrNewer means that a newer version of Weir wrote a format that this version cannot read.
+	// ErrNewer means that a newer version of Weir wrote a format that this version cannot read, or a snapshot
+	// that a Writer was asked to copy.
 	ErrNewer = snapshot.ErrNewer
 	// ErrUnknown means that the snapshot has no such operator or state.
 	ErrUnknown = errors.New("not in the snapshot")

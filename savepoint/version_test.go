@@ -1,9 +1,13 @@
 package savepoint_test
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -17,4 +21,14 @@ func TestCopyRecordsTheVersionThatWroteIt(t *testing.T) {
 	if before.Weir != "0.1.0" || after.Weir != buildinfo.Read().Weir {
 		t.Errorf("the original records version %q and the copy %q", before.Weir, after.Weir)
 	}
+}
+
+func TestSnapshotOfALaterReleaseOpensButIsNotCopied(t *testing.T) {
+	dir := t.TempDir()
+	m := &snapshot.Metadata{Job: "job", Kind: snapshot.Savepoint, Release: snapshot.Release + 1}
+	check(t, snapshot.Store(t.Context(), file.New(dir), "later", m))
+	later, err := savepoint.Open(t.Context(), filepath.Join(dir, "later"))
+	check(t, err)
+	err = savepoint.From(later).Write(t.Context(), filepath.Join(dir, "copy"))
+	expect.ErrorIs(t, err, savepoint.ErrNewer)
 }

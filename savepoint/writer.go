@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/buildinfo"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/tableinputs"
@@ -81,11 +82,11 @@ func New(job string, maxParallelism int) *Writer {
 
 // From starts a savepoint with the whole content of s. The savepoint keeps the identity of s, so
 // restoring it commits the pending committables just as restoring s would. Restore only one of the
-// two.
+// two. If a later release has written s, writing fails with ErrNewer.
 func From(s *Snapshot) *Writer {
 	w := &Writer{from: s, meta: *s.meta, max: DefaultMaxParallelism, now: time.Now}
 	w.meta.Weir, w.meta.Deletes = buildinfo.Read().Weir, nil
-	w.meta.Release = max(w.meta.Release, snapshot.Release) // The savepoint has state of both writers.
+	w.meta.Release = snapshot.Release
 	for i := range s.meta.Operators {
 		op := s.meta.Operators[i]
 		op.States, op.Subtasks = slices.Clone(op.States), slices.Clone(op.Subtasks)
@@ -239,6 +240,9 @@ func (w *Writer) WriteIn(ctx context.Context, blobs storage.Blobs, dir string) e
 }
 
 func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (err error) {
+	if w.from != nil && w.from.meta.IsNewer() {
+		return fmt.Errorf("its source was %w", newer.Errorf("a copy would lack the parts that this version does not know"))
+	}
 	if err := w.checkRegrouping(); err != nil {
 		return err
 	}

@@ -133,7 +133,6 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 	for _, s := range e.Unassigned {
 		dst = appendSplit(dst, s)
 	}
-	// An earlier release refuses the additional bytes. If it ignored them, it would read all files again.
 	if len(e.Digests) > 0 {
 		dst = binary.AppendVarint(dst, int64(len(e.Digests)))
 		dst = append(dst, e.Digests...)

@@ -53,7 +53,7 @@ func (c *Findings) refuse(err error) {
 
 // checkState runs the checks of Plan, and collects their results instead of failing.
 func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOptions) error {
-	if err := refuseNewer(g, m, o.RestoreOptions); err != nil {
+	if err := refuseNewer(m); err != nil {
 		c.refuse(err)
 		return nil
 	}

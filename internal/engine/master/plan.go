@@ -71,7 +71,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	if from == nil {
 		return plan, nil, nil
 	}
-	if err := refuseNewer(g, from, o.RestoreOptions); err != nil {
+	if err := refuseNewer(from); err != nil {
 		return nil, nil, recovery.AsFatal(err)
 	}
 	r, err := worker.NewRestored(from, g, o.RestoreOptions)

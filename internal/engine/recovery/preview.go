@@ -96,7 +96,6 @@ func (s *starter) predict(ctx context.Context, o *Outlook) error {
 			return nil
 		case errors.Is(c.found.err, snapshot.ErrNewer):
 			o.Refusal = s.refuseNewer(c.ref, c.found.err)
-			o.Provisional = true // Each checkpoint has the lowest version that can describe it.
 			return nil
 		}
 	}

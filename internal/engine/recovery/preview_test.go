@@ -57,8 +57,8 @@ func TestPreviewRefusesANewerCheckpointButNoCorruptOne(t *testing.T) {
 	}
 	rewriteBlob(t, j.blobs, "job/chk-2/_metadata", ofNewerVersion)
 	expect.Newer(t, preview().Refusal, "job/chk-2")
-	if !preview().Provisional {
-		t.Error("the refusal is final, although the next checkpoint may have an older version")
+	if preview().Provisional {
+		t.Error("the refusal is provisional, although all checkpoints of an attempt have the same writer")
 	}
 
 	rewriteBlob(t, j.blobs, "job/chk-2/_metadata", func(data []byte) []byte { return data[:1] })

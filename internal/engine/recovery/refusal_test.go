@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Every refusal names the obstacle, the choices and their consequences. Refusals that the ledger
@@ -93,7 +94,8 @@ func TestRefusals(t *testing.T) {
 
 // ofNewerVersion rewrites _metadata as a later version of Weir might write it.
 func ofNewerVersion(b []byte) []byte {
-	b = bytes.Replace(b[:len(b)-len("crc32c 00000000\n")], []byte(`"format_version": 1`), []byte(`"format_version": 99`), 1)
+	current := fmt.Appendf(nil, `"format_version": %d`, snapshot.MetadataVersion)
+	b = bytes.Replace(b[:len(b)-len("crc32c 00000000\n")], current, []byte(`"format_version": 99`), 1)
 	return fmt.Appendf(b, checksumLine, crc32.Checksum(b, castagnoli))
 }
 

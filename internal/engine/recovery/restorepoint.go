@@ -71,7 +71,7 @@ func (a *Attempt) checkSinkFormat(op string, committer stage.Committer) error {
 	if bothCustom || readsStored {
 		return nil
 	}
-	if stored.ID == own.ID || a.Restored.IsNewer() {
+	if stored.ID == own.ID {
 		return refuse("job %s in %s: snapshot %s holds output of sink %s that is not known to be committed, and was %v", a.starter.Job, a.starter.Blobs, a.from.ref, op,
 			newer.Errorf("it has the format %s version %d, and the sink commits the format %s version %d", stored.ID, stored.Version, own.ID, own.Version))
 	}

@@ -2,10 +2,8 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -36,10 +34,10 @@ type keyedRestore struct {
 func (k *keyedRestore) openTier(o *heap.Options) error {
 	stored, err := k.from.reusableDatabases(k.operator, o)
 	if err != nil {
-		return k.from.explain(err)
+		return explainCorrupt(err)
 	}
 	ctx := k.readingContext(o.Range)
-	return k.from.explain(k.disk.AddTier(ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
+	return explainCorrupt(k.disk.AddTier(ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
 }
 
 // read passes the stored state of groups to a loader.
@@ -48,9 +46,9 @@ func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
 		return k.from.readKeyed(k.readingContext(groups), k.from.Operator(k.operator), groups, to)
 	}
 	if k.disk == nil {
-		return k.from.explain(k.limit.do(k.ctx, k.from.filesWith(k.operator, groups), read))
+		return explainCorrupt(k.limit.do(k.ctx, k.from.filesWith(k.operator, groups), read))
 	}
-	return k.from.explain(k.disk.Stream(k.ctx, read))
+	return explainCorrupt(k.disk.Stream(k.ctx, read))
 }
 
 // readKeyed passes the state of an operator in groups to a loader. It skips dropped states.
@@ -112,18 +110,11 @@ func (r *Restored) openChain(ctx context.Context, s *snapshot.Subtask, groups ke
 	return snapshot.OpenChain(ctx, r.Blobs, r.Dir, files, groups)
 }
 
-// explain adds the remedy to an error of reading keyed state, and makes it fatal if a restart cannot help. It
-// returns nil for nil.
-func (r *Restored) explain(err error) error {
-	switch {
-	case err == nil || errors.Is(err, snapshot.ErrNewer):
-		return err
-	case r.meta.IsNewer() && errors.Is(err, snapshot.ErrMalformed): // The checksums match, so the bytes are those of the writer.
-		return fmt.Errorf("%s was %w", r.name, newer.Errorf("this version does not understand its keyed state (%v)", err))
-	case snapshot.IsCorrupt(err):
+// explainCorrupt adds the remedy to an error that reports corrupt keyed state, and makes it fatal, because a restart
+// cannot help. It returns other errors and nil unchanged.
+func explainCorrupt(err error) error {
+	if snapshot.IsCorrupt(err) {
 		return recovery.AsFatal(recovery.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
-	case r.meta.IsNewer(): // The cause may be the conversion of a value, or a failure of the storage.
-		return recovery.WithAdvice(err, "the snapshot was written by a newer version of Weir, so run that version if this error persists")
 	}
 	return err
 }

@@ -62,7 +62,7 @@ func (r *Restored) listFiles(shares []snapshot.ListShare) (files []snapshot.File
 func (s *Subtask) restoreLists(from *Restored) (err error) {
 	read := func(shares []snapshot.ListShare) ([]snapshot.ListState, error) {
 		lists, err := s.readLists(from, shares)
-		return lists, from.explain(err)
+		return lists, explainCorrupt(err)
 	}
 	for i, n := range s.stage.Nodes {
 		op, c := from.Operator(n.ID), s.Contexts[i]

@@ -4,7 +4,7 @@ import "github.com/weirstream/weir/internal/state/snapshot"
 
 const (
 	// fewFiles is the number of keyed operator subtasks up to which a job packs no files. Packs would save
-	// it few requests, and earlier releases cannot read them.
+	// it few requests.
 	fewFiles = 8
 	// packBudget is the number of bytes that the packs of one checkpoint may hold in memory, in all processes
 	// together.

@@ -154,22 +154,20 @@ func TestCommittablesOfAnotherKindOfSinkAreRefused(t *testing.T) {
 
 func TestNewerCommittablesAreRefused(t *testing.T) {
 	t.Parallel()
-	for _, format := range []codec.Format{{ID: "weir.writeahead", Version: 3}, {ID: "weir.next", Version: 1}} {
+	for want, change := range map[string]func(*snapshot.Metadata){
+		"later release":             func(m *snapshot.Metadata) { m.Release++ },
+		"weir.writeahead version 3": func(m *snapshot.Metadata) { snapshot.NewIndex(m).Operator("out").CommittableFormat.Version = 3 },
+	} {
 		u := newUnpublished(t)
 		name := filepath.Join(u.dir, "test", "chk-1", snapshot.MetadataName)
 		data, err := os.ReadFile(name)
 		expect.ErrorIs(t, err, nil)
 		m, err := snapshot.DecodeMetadata(data)
 		expect.ErrorIs(t, err, nil)
-		m.Release++
-		for _, op := range m.Operators {
-			if op.ID == "out" {
-				*op.CommittableFormat = format
-			}
-		}
+		change(m)
 		data, err = snapshot.EncodeMetadata(m)
 		expect.ErrorIs(t, err, nil)
 		expect.ErrorIs(t, os.WriteFile(name, data, 0o600), nil)
-		expect.Newer(t, launch(t, u.dir, local.Options{}, u.build).result(), format.ID)
+		expect.Newer(t, launch(t, u.dir, local.Options{}, u.build).result(), want)
 	}
 }

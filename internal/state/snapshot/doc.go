@@ -21,8 +21,6 @@
 //   - A chunk holds sections of one operator only, so each operator can be read alone.
 //   - The entries of a section are sorted by key hash, then by encoded key. The caller of
 //     a writer must ensure this order; Chain relies on it and checks it when merging.
-//   - Writers use the lowest format version that can represent the content, so that
-//     earlier releases can read it.
 //
 // # Order of calls
 //

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/weirstream/weir/internal/base/newer"
 )
@@ -22,11 +21,10 @@ const crcLineSize = len(crcLine) + 8 + 1
 const maxIndented = 32 << 10
 
 // EncodeMetadata validates m and returns the content of _metadata: JSON, followed by a
-// line with its checksum. The encoded FormatVersion is the lowest version that can represent m. m
-// is not modified.
+// line with its checksum. The encoded FormatVersion is always MetadataVersion. m is not modified.
 func EncodeMetadata(m *Metadata) ([]byte, error) {
 	v := *m
-	v.FormatVersion = m.version()
+	v.FormatVersion = MetadataVersion
 	if err := m.check(); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", MetadataName, err)
 	}
@@ -39,37 +37,6 @@ func EncodeMetadata(m *Metadata) ([]byte, error) {
 	}
 	b = append(b, '\n')
 	return fmt.Appendf(b, "%s%08x\n", crcLine, checksum(b)), nil
-}
-
-// version returns the lowest format version that is safe for m. It is 5 with list files, 4 with packs,
-// 3 if older readers would miss files, and 2 if a version 1 reader would mistake a state for an even-split list
-// or for per-key state.
-func (m *Metadata) version() int {
-	if slices.ContainsFunc(m.Files, File.IsList) {
-		return 5
-	}
-	if slices.ContainsFunc(m.Files, func(f File) bool { return f.Pack != "" }) {
-		return 4
-	}
-	if slices.ContainsFunc(m.Files, func(f File) bool { return IsShared(f.Name) }) {
-		return 3
-	}
-	for _, op := range m.Operators {
-		if slices.ContainsFunc(op.Subtasks, func(s Subtask) bool { return len(s.Deltas) > 0 || s.Native != nil }) {
-			return 3
-		}
-	}
-	for _, op := range m.Operators {
-		if slices.ContainsFunc(op.States, func(s State) bool { return s.Kind == RawKind }) {
-			return 2
-		}
-		for _, sub := range op.Subtasks {
-			if slices.ContainsFunc(sub.Lists, func(l ListState) bool { return l.Kind != EvenSplit }) {
-				return 2
-			}
-		}
-	}
-	return 1
 }
 
 // DecodeMetadata validates and decodes the content of _metadata. Its errors wrap ErrNotSnapshot,

@@ -10,12 +10,11 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Version is the newest format version of data files and payloads. Only deltas with patches need
-// it: other files are written as version 1 or 2, which earlier releases can read.
+// Version is the newest format version of data files and payloads. The version of a file describes its
+// content; see baseVersion.
 const Version = 3
 
-// MetadataVersion is the newest format version of _metadata. Metadata that needs none of its
-// features is written as a lower version, which earlier releases can read.
+// MetadataVersion is the format version in which _metadata is written. Earlier versions have a subset of its members.
 const MetadataVersion = 5
 
 // Compression selects how a writer compresses chunks. A chunk that does not shrink is always stored

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"flag"
-	"os"
 	"path/filepath"
 	"reflect"
 	"testing"
@@ -18,12 +17,9 @@ var writeGolden = flag.Bool("write-golden", false, "write testdata of the curren
 // version and never rewritten.
 func TestGoldenSnapshots(t *testing.T) {
 	for version, sample := range map[string]func(int) *Metadata{"v1": sampleMetadata, "v2": sampleMetadata2, "v3": sampleMetadata3} {
-		for name, c := range map[string]Compression{"none": None, "s2": S2, "zstd": Zstd} {
+		for _, name := range []string{"none", "s2", "zstd"} {
 			t.Run(version+" "+name, func(t *testing.T) {
 				dir := filepath.Join("testdata", version, name)
-				if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-					storeMetadata(t, file.New(dir), c, sample(maxInline+4))
-				}
 				golden(t, file.New(dir), sample(maxInline+4))
 			})
 		}
@@ -45,9 +41,6 @@ func TestGoldenOptionalMembers(t *testing.T) {
 		return m
 	}
 	dir := filepath.Join("testdata", "v3", "members")
-	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-		storeMetadata(t, file.New(dir), Zstd, want())
-	}
 	golden(t, file.New(dir), want())
 }
 
@@ -59,9 +52,6 @@ func TestGoldenMembersOfEventTime(t *testing.T) {
 		return m
 	}
 	dir := filepath.Join("testdata", "v3", "event-time")
-	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-		storeMetadata(t, file.New(dir), Zstd, want())
-	}
 	golden(t, file.New(dir), want())
 }
 
@@ -72,9 +62,6 @@ func TestGoldenMemberOfTheBackend(t *testing.T) {
 		return m
 	}
 	dir := filepath.Join("testdata", "v3", "backend")
-	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-		storeMetadata(t, file.New(dir), Zstd, want())
-	}
 	golden(t, file.New(dir), want())
 }
 
@@ -85,9 +72,6 @@ func TestGoldenOnlyEarly(t *testing.T) {
 		return m
 	}
 	dir := filepath.Join("testdata", "v3", "only-early")
-	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-		storeMetadata(t, file.New(dir), Zstd, want())
-	}
 	golden(t, file.New(dir), want())
 }
 
@@ -99,9 +83,6 @@ func TestGoldenRewritten(t *testing.T) {
 		return m
 	}
 	dir := filepath.Join("testdata", "v3", "rewritten")
-	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-		storeMetadata(t, file.New(dir), Zstd, want())
-	}
 	golden(t, file.New(dir), want())
 }
 

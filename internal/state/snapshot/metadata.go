@@ -31,7 +31,7 @@ func (k Kind) Noun() string {
 
 // Metadata is the content of _metadata.
 type Metadata struct {
-	// FormatVersion is chosen by EncodeMetadata and is at most MetadataVersion.
+	// FormatVersion is the stored version, which is at most MetadataVersion. EncodeMetadata ignores it.
 	FormatVersion int    `json:"format_version"`
 	Weir          string `json:"weir"`
 	Job           string `json:"job"`

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"os"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -45,7 +44,6 @@ func sampleMetadata4(t testing.TB, blobs storage.Blobs) *Metadata {
 	t.Helper()
 	data, _ := writeFile(t, S2, sample(40))
 	m, packer := sampleMetadata(8), NewPacker(smallFile)
-	m.FormatVersion = 4
 	m.Files = nil
 	m.Operators[1].Subtasks = nil
 	var packed []Packed
@@ -63,16 +61,13 @@ func sampleMetadata4(t testing.TB, blobs storage.Blobs) *Metadata {
 
 func TestGoldenPacks(t *testing.T) {
 	dir := filepath.Join("testdata", "v4", "packs")
-	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
-		sampleMetadata4(t, file.New(dir))
-	}
 	fresh := mem.New()
 	want := sampleMetadata4(t, fresh)
-	for _, blobs := range []storage.Blobs{fresh, file.New(dir)} {
+	for version, blobs := range map[int]storage.Blobs{MetadataVersion: fresh, 4: file.New(dir)} {
 		m, err := Load(t.Context(), blobs, packDir)
 		check(t, err)
 		check(t, Verify(t.Context(), blobs, packDir, m))
-		if m.FormatVersion != 4 || !reflect.DeepEqual(m.Operators, want.Operators) || len(StoredFiles(m.Files)) != 2 {
+		if m.FormatVersion != version || !reflect.DeepEqual(m.Operators, want.Operators) || len(StoredFiles(m.Files)) != 2 {
 			t.Errorf("metadata %+v, want %+v", m, want)
 		}
 		if got := m.SharedFiles(packDir); !slices.Equal(got, []string{"job/shared/3f9c-a3-dedupe-2-1.pack"}) {

@@ -11,7 +11,8 @@ import (
 // compares it with scripts/releases.txt. Commits have no order that a binary could know, so snapshots record this number.
 const Release = 10
 
-// IsNewer reports whether a later release has written the snapshot. This release may still be able to restore it.
+// IsNewer reports whether a later release has written the snapshot. Its metadata may be listed and inspected, but
+// its state must not be restored or edited: this release skips the members that it does not know.
 func (m *Metadata) IsNewer() bool { return m.Release > Release }
 
 // firstWithLSM is the first release that writes Operator.LSM.

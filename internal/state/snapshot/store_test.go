@@ -101,6 +101,7 @@ func storeAndLoad(t *testing.T, blobs storage.Blobs, sample func(int) *Metadata,
 	if !reflect.DeepEqual(m, sample(large)) {
 		t.Error("Store changed its argument")
 	}
+	m.FormatVersion = MetadataVersion // The members that a snapshot uses do not matter.
 	for _, at := range []string{dir, dir + "/", dir + "/" + MetadataName} {
 		got, err := Load(t.Context(), blobs, at)
 		check(t, err)

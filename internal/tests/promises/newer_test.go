@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,14 +18,10 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
-	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/internal/tests/upgrade/shapes"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/stream"
@@ -51,6 +46,14 @@ func ofNextRelease(t *testing.T, dir string) storedSnapshot {
 	s := loadSnapshot(t, dir)
 	s.Release++
 	return s
+}
+
+// ofThisRelease returns change for a snapshot that has the number of this release.
+func ofThisRelease(change func(storedSnapshot)) func(storedSnapshot) {
+	return func(s storedSnapshot) {
+		s.Release = snapshot.Release
+		change(s)
+	}
 }
 
 func (s storedSnapshot) operator(id string) *snapshot.Operator {
@@ -88,7 +91,7 @@ func counting(gate *jobtest.Gate) func(*stream.Job) {
 	}
 }
 
-func TestEachPartOfANewerSnapshotIsRefusedAsSuch(t *testing.T) {
+func TestEverySnapshotOfALaterReleaseIsRefusedAsSuch(t *testing.T) {
 	gate := jobtest.NewGate()
 	original := jobtest.StopAtGate(t, local.Options{Parallelism: 1}, gate, counting(gate))
 	gate.Open()
@@ -100,26 +103,25 @@ func TestEachPartOfANewerSnapshotIsRefusedAsSuch(t *testing.T) {
 		s.store()
 		return local.Options{Parallelism: 1, RestorePath: dir, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}, Restart: checkpoint.None{}}
 	}
-	t.Run("nothing new", func(t *testing.T) { jobtest.Run(t, restoring(t, func(storedSnapshot) {}), counting(gate)) })
 	for name, change := range map[string]func(storedSnapshot){
+		"nothing new":      func(storedSnapshot) {},
 		"metadata version": func(s storedSnapshot) { s.FormatVersion = snapshot.MetadataVersion + 1 },
 		"metadata content": func(s storedSnapshot) { s.Files[0].Name = "../elsewhere/file" },
 		"data file":        storedSnapshot.raiseDataFileVersion,
-		"LSM files": func(s storedSnapshot) {
+		"key hash":         func(s storedSnapshot) { s.KeyHash = "next" },
+		"operator":         func(s storedSnapshot) { s.operator("count").ID = "count-next" },
+		"split format":     func(s storedSnapshot) { s.operator("slice").SplitFormat.ID = "weir.next" },
+		// The commits between two releases have the same number, so only the versions of the formats distinguish them.
+		"LSM files of a later commit": ofThisRelease(func(s storedSnapshot) {
 			sub := &s.operator("count").Subtasks[0]
 			sub.File, sub.Native = "", &snapshot.Native{Format: "pebble/99", Files: []snapshot.NativeFile{{Local: "MANIFEST-1", File: sub.File}}}
-		},
-		"key hash":           func(s storedSnapshot) { s.KeyHash = "next" },
-		"key format":         func(s storedSnapshot) { s.operator("count").KeyFormat.Version++ },
-		"operator":           func(s storedSnapshot) { s.operator("count").ID = "count-next" },
-		"split version":      func(s storedSnapshot) { s.operator("slice").SplitFormat.Version++ },
-		"split format":       func(s storedSnapshot) { s.operator("slice").SplitFormat.ID = "weir.next" },
-		"split content":      func(s storedSnapshot) { s.operator("slice").Subtasks[0].Splits = [][]byte{{0xff}} },
-		"enumerator version": func(s storedSnapshot) { s.operator("slice").EnumeratorFormat.Version++ },
-		"enumerator content": func(s storedSnapshot) { s.operator("slice").Enumerator = []byte{0xff} },
+		}),
+		"splits of a later commit":     ofThisRelease(func(s storedSnapshot) { s.operator("slice").SplitFormat.Version++ }),
+		"enumerator of a later commit": ofThisRelease(func(s storedSnapshot) { s.operator("slice").EnumeratorFormat.Version++ }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := restoring(t, change)
+			o.AllowNonRestoredState = true
 			err := jobtest.Job(t, o, counting(gate)).Run(t.Context())
 			expect.Newer(t, err)
 			if !recovery.Fatal(err) {
@@ -139,47 +141,4 @@ func checkRestore(ctx context.Context, o local.Options, build func(*stream.Job))
 		return err
 	}
 	return errors.New(strings.Join(result.Refusals, "\n"))
-}
-
-func TestNewerStateOfEachOperatorIsRefusedAsSuch(t *testing.T) {
-	gate := jobtest.NewGate()
-	build := func(j *stream.Job) {
-		numbers := jobtest.Script(j, "in", jobtest.R[int64](0, 0), jobtest.Hold[int64](gate))
-		stream.To(shapes.All(shapes.Input{Numbers: numbers, Keys: 1, Describe: shapes.Record.Kept, Pending: func(int64) bool { return true }}), "out", collect.New[string]())
-	}
-	s := ofNextRelease(t, jobtest.StopAtGate(t, local.Options{Parallelism: 1, MaxParallelism: 2}, gate, build))
-	j := stream.NewJob("test")
-	build(j)
-	g := must(j.Build())
-	for i := range s.Operators {
-		op := &s.Operators[i]
-		if !strings.HasPrefix(op.ID, "plain-") {
-			continue
-		}
-		wantRefusal := func(change string) {
-			t.Run(op.ID+"/"+change, func(t *testing.T) {
-				o := master.PlanOptions{Parallelism: 1, RestoreOptions: worker.RestoreOptions{AllowNonRestoredState: true}}
-				_, _, err := master.Plan(g, s.Metadata, o, slog.New(slog.DiscardHandler))
-				expect.Newer(t, err, op.ID)
-			})
-		}
-		changeFormat := func(name string, f *codec.Format) {
-			stored := *f
-			f.Version++
-			wantRefusal("version of " + name)
-			*f = codec.Format{ID: "next", Version: 1}
-			wantRefusal("encoding of " + name)
-			*f = stored
-		}
-		for k, state := range op.States {
-			changeFormat(state.Name, &op.States[k].Format)
-		}
-		for k, list := range op.Subtasks[0].Lists {
-			changeFormat(list.Name, &op.Subtasks[0].Lists[k].Format)
-		}
-		known := op.States
-		op.States = append(op.States, snapshot.State{Name: "next", Kind: "value", Format: codec.Int64().Format()})
-		wantRefusal("unknown state")
-		op.States = known
-	}
 }

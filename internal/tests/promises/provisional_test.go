@@ -31,7 +31,7 @@ func TestRestoreCheckReportsAProvisionalAnswer(t *testing.T) {
 	}{
 		"the same job":       {func(*snapshot.Metadata) {}, false, false},
 		"a removed operator": {func(m *snapshot.Metadata) { operator(m, "distinct").ID = "old" }, true, false},
-		"a newer release":    {func(m *snapshot.Metadata) { m.Release = snapshot.Release + 1 }, false, true},
+		"a newer release":    {func(m *snapshot.Metadata) { m.Release = snapshot.Release + 1 }, true, false},
 		"a removed source without state": {func(m *snapshot.Metadata) {
 			m.Operators = append(m.Operators, snapshot.Operator{ID: "old", SplitFormat: operator(m, "in").SplitFormat})
 		}, false, true},
