@@ -23,7 +23,7 @@ type markerValue struct {
 	Marker  writeahead.Marker `json:"marker"`
 	// Job, Topic and Bounded let a start find the markers of its job, whatever their lineage.
 	Job string `json:"job"`
-	// Topic is the sink's topic. It is empty if the sink has none, and in the markers of releases up to 0e1bc81a.
+	// Topic is the sink's topic. It is empty if the sink has none, and in the markers of earlier releases.
 	Topic string `json:"topic,omitempty"`
 	// Bounded is true if all sources of the job are bounded.
 	Bounded bool `json:"bounded,omitempty"`

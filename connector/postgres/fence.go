@@ -20,8 +20,8 @@ import (
 
 var errFenced = errors.New("a newer attempt of the job has connected to PostgreSQL")
 
-// The prefix of the token in a name proves that the server process works for the sink. Release 62153cb
-// has no prefix, and leaves its names in a pool, where other clients inherit them.
+// The prefix of the token in a name proves that the server process works for the sink. For names without
+// a prefix, see legacy_fence.go.
 const (
 	// directPrefix marks a connection without a pooler.
 	directPrefix = "db-"
@@ -96,22 +96,6 @@ func otherBackends(ctx context.Context, conn *client.Connection) (proven, unprov
 		return nil
 	})
 	return proven, unproven, err
-}
-
-// warnOfUnproven reports the processes that have the name of an earlier attempt and that fence leaves.
-func (s *session) warnOfUnproven(ctx context.Context) error {
-	_, unproven, err := otherBackends(ctx, s.conn)
-	var pids []int32
-	for _, b := range unproven {
-		if s.isStale(b) {
-			pids = append(pids, b.PID)
-		}
-	}
-	if len(pids) > 0 {
-		s.owner.Logger().Warn("PostgreSQL sessions have the name that release 62153cb gave to this job, and the sink leaves them because a pooler may have passed them to other clients; "+
-			"end the job's old process, which could block or overwrite rows, and renew the connections of a pool", "server_processes", pids)
-	}
-	return err
 }
 
 const transactionStart = `coalesce(extract(epoch FROM xact_start)::text, '')`

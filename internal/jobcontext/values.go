@@ -68,7 +68,7 @@ type ForReader struct {
 	AwaitBatch func()
 	// Decimals is set for a reader of upserts.
 	Decimals Decimals
-	// LegacyKeys is true for a reader of upserts whose state has begun in 0e1bc81a or before. Those releases accepted key
+	// LegacyKeys is true for a reader of upserts whose state has begun in an earlier release that accepted key
 	// types that merge rows or differ from their columns. The state does not open with another key type, so the reader
 	// must keep accepting them.
 	LegacyKeys bool

@@ -13,7 +13,6 @@
 //   - keygroup: hashes of keys, and their division into key groups.
 //   - lsm: the tier on local disk, below heap.
 //   - memory: arenas and the memory budget.
-//   - oldcodec: the codecs that earlier releases inferred.
 //   - ondisk: the only importer of lsm, which the build tag weir_nolsm leaves out.
 //   - ordered: sorted maps with snapshots, for the rows of served tables; memtree implements them in memory.
 //   - reduction: the check whether a reduce function fails on the stored value.

@@ -74,7 +74,7 @@ func (m *Mismatch) Error() string {
 
 // Convert returns the conversion from the stored schema to the wanted schema. fresh may be a value in the
 // wanted encoding that supplies the fields that are not stored; nil means zero. The conversion keeps fresh.
-// The error is a *Mismatch. Convert may correct stored; see mislabeled.go.
+// The error is a *Mismatch. Convert may correct stored; see legacy_mislabeled.go.
 func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	w, r := stored.Root.unboxed(), wanted.Root.unboxed()
 	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, fromLibrary: stored.library, records: map[pair]*compiled{}}

@@ -110,7 +110,7 @@ func (c *destinationCheck) judge(ctx context.Context, d Destination, out prior.O
 func (c *destinationCheck) judgeRows(ctx context.Context, d Destination, out prior.Output) error {
 	own := filter(out.Commits, c.isOwn)
 	later := last(filter(own, c.followsRestored))
-	mayLeaveNoTrace := out.IsEmpty == nil || c.leavesEarlyRelease()
+	mayLeaveNoTrace := out.IsEmpty == nil || c.abandonsUntracedCommits()
 	untraced := len(own) == 0 && c.hasRun() && mayLeaveNoTrace
 	if later.Checkpoint == 0 && !untraced {
 		return nil
@@ -127,15 +127,12 @@ func (c *destinationCheck) judgeRows(ctx context.Context, d Destination, out pri
 	return c.refuseRows(out, later)
 }
 
-// firstWithAllMarkers is the first snapshot.Release in which kafka.ExactlyOnce leaves a trace of its commits.
-const firstWithAllMarkers = 10
-
-// leavesEarlyRelease reports whether the attempt abandons a snapshot from before firstWithAllMarkers.
-func (c *destinationCheck) leavesEarlyRelease() bool {
+// abandonsUntracedCommits reports whether the attempt abandons a snapshot of a release whose commits may have left no trace.
+func (c *destinationCheck) abandonsUntracedCommits() bool {
 	if c.previous == nil || c.previous.found == nil || c.previous.found.meta == nil {
 		return false
 	}
-	return c.previous.found.meta.Release < firstWithAllMarkers
+	return c.previous.found.meta.Legacy.UntracedCommits
 }
 
 // hasRun reports whether an earlier attempt has run in the job's directory.

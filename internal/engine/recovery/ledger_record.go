@@ -114,7 +114,7 @@ type RestoreRequest struct {
 	Nth int `json:"time,omitempty"`
 	// Digest is the hexadecimal SHA-256 of the _metadata at Path, which has the checksums of all other files. It
 	// distinguishes the edits of a savepoint, which share its identity. It is empty in claims, if Path could not
-	// be read, and in records up to 0e1bc81a.
+	// be read, and in records of earlier releases.
 	Digest string `json:"sha256,omitempty"`
 }
 

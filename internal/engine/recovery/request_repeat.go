@@ -101,7 +101,7 @@ func (h *history) carriedBy(attempt int64) RestoreRequest {
 		if req := h.restored[n].Request; req != nil {
 			return *req
 		}
-		// Up to 0e1bc81a, a restart records no request, so the first attempt of its process has it.
+		// In earlier releases, a restart records no request, so the first attempt of its process has it.
 		if process = h.claims[n].Process; process == "" {
 			break
 		}

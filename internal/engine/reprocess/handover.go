@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/window"
 )
 
 // none is the event time before the first watermark or result.
@@ -224,14 +223,9 @@ func upstreamOf(n *graph.Node, op *snapshot.Operator, known map[*graph.Node]upst
 	return up
 }
 
-// Restore returns the measurements with which each subtask of a sink resumes from the snapshot m.
+// Restore returns the measurements with which each subtask of a sink resumes, given those of all stored subtasks.
 // keepWatermark is false if the job may now read records that are older than the stored watermarks.
-func Restore(sink *graph.Node, m snapshot.Index, keepWatermark bool) *snapshot.Published {
-	op := m.Operator(sink.ID)
-	p, measured := op.Published()
-	if !measured && op.Kind == sink.Kind {
-		p.Newest = newestBound(sink, m, map[*graph.Node]bool{})
-	}
+func Restore(p snapshot.Published, keepWatermark bool) *snapshot.Published {
 	if !keepWatermark || p.Watermark == math.MaxInt64 {
 		p.Watermark = none
 	}
@@ -259,43 +253,4 @@ func Inherit(m, restored *snapshot.Metadata) {
 			}
 		}
 	}
-}
-
-// newestBound returns an upper bound of the event times that n had emitted, for a snapshot of an
-// earlier release. A source is assumed to emit no time in the future. The bound leaves out the
-// nodes in seen.
-func newestBound(n *graph.Node, m snapshot.Index, seen map[*graph.Node]bool) int64 {
-	bound := int64(none)
-	if seen[n] {
-		return bound
-	}
-	seen[n] = true
-	switch w := n.Windows; {
-	case n.Role == graph.Source:
-		return m.Triggered
-	case w != nil && w.Triggered: // An early result has the time of its window's end.
-		bound = m.Triggered + w.Assigner.Spec().Gap
-		for span := range w.Assigner.Windows(m.Triggered) {
-			bound = span.End - 1
-		}
-	case w != nil && w.Assigner.Spec().EventTime():
-		for _, s := range m.Operator(n.ID).Subtasks {
-			if s.Watermark != nil {
-				bound = max(bound, lastFired(w.Assigner, *s.Watermark))
-			}
-		}
-	default:
-		for _, e := range n.Inputs {
-			bound = max(bound, newestBound(e.From, m, seen))
-		}
-	}
-	return bound
-}
-
-// lastFired returns an upper bound of the event times of the windows that a watermark has fired.
-func lastFired(windows window.Assigner, watermark int64) int64 {
-	if slice, ok := windows.Slice(watermark + 1); ok {
-		return slice.Start - 1
-	}
-	return watermark
 }

@@ -73,16 +73,6 @@ func TestOnlyAJobWithEventTimeHearsOfPublishFrom(t *testing.T) {
 	}
 }
 
-func TestRestoreBoundsTheResultsOfEarlierReleases(t *testing.T) {
-	seconds := window.Tumbling(time.Second)
-	for want, w := range map[int64]*graph.Windows{1999: {Assigner: seconds}, 7500: nil, 7999: {Assigner: seconds, Triggered: true}} {
-		m := snapshot.NewIndex(stored(t, `{"watermark": 1500}, {"watermark": 2500}`, `{}`))
-		if p := Restore(chain(w).Nodes[2], m, true); p.Newest != want || p.Watermark != none {
-			t.Errorf("got %+v, want the newest result at %d and no watermark", p, want)
-		}
-	}
-}
-
 func TestStartAtWarnsAboutStateWithoutKeys(t *testing.T) {
 	g, log := chain(nil), new(strings.Builder)
 	g.Nodes[1].Stateful, g.Reprocess.StartAt = true, new(int64(1000))

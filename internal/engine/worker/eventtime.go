@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// aheadTolerance is how far a stored watermark may exceed MaxAhead. Releases up to 0e1bc81a had no default for MaxAhead.
+// aheadTolerance is how far a stored watermark may exceed MaxAhead. Earlier releases had no default for MaxAhead.
 // The tolerance keeps the windows of a producer closed that is always ahead by the offset of a time zone.
 const aheadTolerance = 24 * time.Hour
 

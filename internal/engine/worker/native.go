@@ -75,7 +75,7 @@ func commonLayout(op *snapshot.Operator, fields []*entry.Field) []snapshot.State
 // without that backend. It reads no files.
 func (r *Restored) CheckNativeFormat(operator string) error {
 	op := r.ops[operator]
-	if !ondisk.Linked && r.meta.MayUseLSM(op) {
+	if !ondisk.Linked && op.LSM && len(op.States) > 0 {
 		r.NoteProvisional() // The backend writes its own files only once the state exceeds its budget.
 	}
 	for _, s := range op.Subtasks {

@@ -35,7 +35,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 		out.Source, out.SourcesDiffer = op, !r.sourcesKnown || r.sourceRemoved
 	}
 	if n.Role == graph.Sink {
-		out.Published = reprocess.Restore(n, r.meta, r.keepsWatermark(n))
+		out.Published = reprocess.Restore(r.upgraded[n.ID].published, r.keepsWatermark(n))
 	}
 	if op.KeyFormat != nil {
 		out.KeyFormat = *op.KeyFormat

@@ -25,10 +25,10 @@ type Restored struct {
 	FollowsStop, Rewound bool
 
 	meta snapshot.Index
-	// hasRevisions and setsAside are true if any stored operator has a revision, or holds records that were set aside.
-	hasRevisions, setsAside bool
 	// ops are the stored operators by ID, without the states that are dropped.
 	ops map[string]*snapshot.Operator
+	// upgraded has an entry for each operator of the job that is in ops.
+	upgraded map[string]upgradedOperator
 	// sourcesKnown is false if the job has a source that is not in the snapshot.
 	// The records of that source may be older than the stored watermarks, so
 	// those are not passed on. Each operator keeps its own as a bound for lateness.
@@ -106,8 +106,6 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		if isRemovedSource(stored, n) {
 			r.sourceRemoved = true
 		}
-		r.hasRevisions = r.hasRevisions || stored.Revision != ""
-		r.setsAside = r.setsAside || stored.Kind == graph.SetAsideKind
 		op, err := r.claim(stored, n, drop)
 		errs = append(errs, err)
 		if op != nil {
@@ -119,9 +117,9 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 			r.sourcesKnown = false
 		}
 	}
+	r.upgrade(g)
 	r.planEventTime(g)
 	r.planTables(g)
-	r.decimalForm = r.findDecimalForm(g)
 	return r, errors.Join(append(errs, r.matchTables(g))...)
 }
 

@@ -219,7 +219,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	if n.Role == graph.Source {
 		s.decimals = sub.From.decimalsFor(n)
 		s.recordNames = sub.From.recordNames(n.ID)
-		s.legacyKeys = sub.From.hasLegacyKeys(n)
+		s.legacyKeys = sub.From != nil && sub.From.upgraded[n.ID].legacyKeys
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) {
 			v.Decimals, v.TracksBacklog = s.decimals, c.Backlog != graph.LoadIgnored
 			v.LegacyKeys = s.legacyKeys

@@ -66,7 +66,7 @@ func (r *Restored) planTables(g *graph.Graph) {
 	}
 	for _, n := range g.Nodes {
 		r.tables[n.ID].completePlan()
-		r.tables[n.ID].RepeatsOffsets = r.tables[n.ID].repeats && lacksZones(n, r.ops[n.ID])
+		r.tables[n.ID].RepeatsOffsets = r.tables[n.ID].repeats && r.upgraded[n.ID].lacksZones
 		if r.tables[n.ID].Reloads {
 			source := &r.tables[n.Sources()[0].ID].plan
 			source.Repeating, source.AwaitsReload = true, true
@@ -95,8 +95,8 @@ func (r *Restored) newTableStep(n *graph.Node) *tableStep {
 			s.inputs, in.consumers = append(s.inputs, in), append(in.consumers, s)
 		}
 	}
-	if op := r.ops[n.ID]; op != nil && !s.isNew {
-		s.plan.Stored = r.storedTable(n, op)
+	if !s.isNew {
+		s.plan.Stored = r.upgraded[n.ID].table
 	}
 	s.plan.Allowance = new(atomic.Int64)
 	s.plan.Allowance.Store(s.plan.Stored.SetAside)
@@ -104,32 +104,6 @@ func (r *Restored) newTableStep(n *graph.Node) *tableStep {
 		s.plan.Allowance.Store(math.MaxInt64)
 	}
 	return s
-}
-
-// storedTable returns op.Table, or its replacement for a snapshot of an earlier release.
-func (r *Restored) storedTable(n *graph.Node, op *snapshot.Operator) (t snapshot.Table) {
-	if op.Table != nil {
-		return *op.Table
-	}
-	for _, state := range op.States {
-		if judge := n.Storage.LossIn[state.Name]; judge != nil {
-			t.Loss = t.Loss.Worse(judge(state.Format))
-		}
-	}
-	// A release with revisions computes its tables from such rows at each deployment, on which its programs rely.
-	if lacksZones(n, op) && !r.hasRevisions && t.Loss.Cause == "" {
-		t.Loss.Cause = "times were stored without their zones"
-	}
-	if r.setsAside {
-		t.SetAside = snapshot.UnknownSetAside
-	}
-	return t
-}
-
-// lacksZones reports whether an earlier release has stored source rows whose times may have had zones. The times of
-// a table that can be reloaded are in UTC. op may be nil.
-func lacksZones(n *graph.Node, op *snapshot.Operator) bool {
-	return op != nil && op.Table == nil && n.Storage.HasTime && n.BeginsTable() && n.Storage.Reloadable == ""
 }
 
 // planReplay reloads a replayable table whose rows have gained fields, or whose reload for them has not ended.

@@ -30,7 +30,7 @@ type wallClockOp struct {
 }
 
 func (o *wallClockOp) DeclareStates(r *state.Registry) (operator.States, error) {
-	// Releases up to 0e1bc81a stored no times.
+	// Earlier releases stored no times.
 	withoutTimes := state.Migrate(func(bool) ([]byte, error) { return []byte{}, nil })
 	options := cell.Collect([]state.Option{state.TTL(o.ttl), cell.Packed[state.Option](cell.Compact), withoutTimes})
 	o.seen = cell.NewSingle((*cell.Registry)(r), "seen", entry.Value, anycodec.TypeOf[[]byte](), options)

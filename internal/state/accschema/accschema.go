@@ -48,21 +48,6 @@ type Schema struct {
 	Replaced *Schema `json:"-"`
 }
 
-// beforeExactForms returns the schema that a release without exact forms has stored for the same aggregator.
-func (s Schema) beforeExactForms() Schema {
-	if s.Replaced != nil {
-		s.Records, s.Members = s.Replaced.Records, s.Replaced.Members
-		s.Value = s.Replaced.Value
-	}
-	s.Parts, s.Wraps = slices.Clone(s.Parts), slices.Clone(s.Wraps)
-	for _, list := range [][]Schema{s.Parts, s.Wraps} {
-		for i := range list {
-			list[i] = list[i].beforeExactForms()
-		}
-	}
-	return s
-}
-
 // reads reports whether the aggregator of s reads the stored contents without a conversion.
 func (s Schema) reads(stored Schema) bool {
 	contents := func(s Schema) string {

@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
-	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
 // Type is a type whose values can be given the default codec.
@@ -66,7 +65,7 @@ type Codec struct {
 	// fields that are not stored from the value at fresh.
 	WithFresh func(fresh erased.Ref) *Codec
 	// LossyFormat returns the format of the codec through which the stored format must be read, if there
-	// is one; see oldcodec.For.
+	// is one; see lossyFor.
 	LossyFormat func(stored codec.Format) (codec.Format, bool)
 	// Differences is nil unless codec.Migrate has created the codec. It compares a stored format with each
 	// format that the codec reads.
@@ -89,7 +88,7 @@ func Of[T any](c codec.Codec[T]) *Codec {
 			return decoderOf(resolved), change.NotesOf(resolved), err
 		},
 		LossyFormat: func(stored codec.Format) (codec.Format, bool) {
-			if lossy := oldcodec.For(c, stored); lossy != nil {
+			if lossy := lossyFor(c, stored); lossy != nil {
 				return lossy.Format(), true
 			}
 			return codec.Format{}, false

@@ -40,7 +40,8 @@ func EncodeMetadata(m *Metadata) ([]byte, error) {
 }
 
 // DecodeMetadata validates and decodes the content of _metadata. Its errors wrap ErrNotSnapshot,
-// ErrTruncated, ErrChecksum, ErrNewer or ErrMalformed. Unknown fields are ignored.
+// ErrTruncated, ErrChecksum, ErrNewer or ErrMalformed. Unknown members are ignored, and those that an earlier
+// release lacks are filled; see upgrade.go.
 func DecodeMetadata(b []byte) (*Metadata, error) {
 	body, err := checkMetadata(b)
 	if err != nil {
@@ -60,10 +61,14 @@ func DecodeMetadata(b []byte) (*Metadata, error) {
 		return nil, err
 	}
 	m, err := parseMetadata(body)
-	if err != nil && head.Release > Release {
+	if err != nil && isLater(head.Release) {
 		return nil, newer.Errorf("this version does not understand its content (%v)", err)
 	}
-	return m, err
+	if err != nil {
+		return nil, err
+	}
+	m.upgrade()
+	return m, nil
 }
 
 // parseMetadata decodes and validates the JSON of _metadata.

@@ -90,6 +90,7 @@ func golden(t *testing.T, blobs storage.Blobs, want *Metadata) {
 	t.Helper()
 	m, groups, err := restore(t, blobs)
 	check(t, err)
+	want.upgrade()
 	want.Files = m.Files // sizes and checksums, checked here:
 	check(t, Verify(t.Context(), blobs, "job/chk-7", m))
 	if !reflect.DeepEqual(m, want) {

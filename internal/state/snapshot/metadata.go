@@ -29,7 +29,7 @@ func (k Kind) Noun() string {
 	return string(k)
 }
 
-// Metadata is the content of _metadata.
+// Metadata is the content of _metadata. docs/internals/format/metadata.md says which releases lack a member.
 type Metadata struct {
 	// FormatVersion is the stored version, which is at most MetadataVersion. EncodeMetadata ignores it.
 	FormatVersion int    `json:"format_version"`
@@ -37,7 +37,7 @@ type Metadata struct {
 	Job           string `json:"job"`
 	Lineage       string `json:"lineage"`
 	Attempt       int64  `json:"attempt"`
-	// Release is the constant Release of the writer. It is 0 in snapshots up to d5441e0d.
+	// Release is the constant Release of the writer. It is 0 for the first releases. Only upgrade.go compares it.
 	Release int `json:"release,omitempty"`
 	// Ledger is the id of the ledger that records the attempt. It is empty in snapshots of earlier
 	// releases.
@@ -47,10 +47,10 @@ type Metadata struct {
 	Home string `json:"home,omitempty"`
 	ID   int64  `json:"id"`
 	Kind Kind   `json:"kind"`
-	// Stopped is true if the sources have stopped at the snapshot. It is false in snapshots up to d5441e0d.
+	// Stopped is true if the sources have stopped at the snapshot. Earlier releases leave it false.
 	Stopped bool `json:"stopped,omitempty"`
 	// OnlyEarly is true if this snapshot and all that precede it are early checkpoints, which a job takes only to store
-	// the start positions of its sources. It is false in snapshots up to 19700012.
+	// the start positions of its sources. Earlier releases leave it false.
 	OnlyEarly bool `json:"only_early,omitempty"`
 	// Triggered and Completed are milliseconds since the epoch.
 	Triggered int64  `json:"triggered"`
@@ -67,6 +67,8 @@ type Metadata struct {
 	// Outside lists the byte fields that Store moved to a separate file. Load puts them back, so
 	// other packages see an empty list.
 	Outside []Outside `json:"outside,omitempty"`
+	// Legacy is set by DecodeMetadata.
+	Legacy Legacy `json:"-"`
 }
 
 // HasProgress reports whether the job has taken any snapshot other than an early checkpoint. m may be nil.
@@ -136,14 +138,14 @@ type Operator struct {
 	// States lists the keyed states with their formats.
 	States []State `json:"states,omitempty"`
 	// LSM is true if the writer has kept the keyed states in the lsm backend, whether or not a subtask has Native. It
-	// is false in snapshots up to 19700012, so readers call Metadata.MayUseLSM.
+	// is also true if an earlier release has not recorded the backend.
 	LSM bool `json:"lsm,omitempty"`
 	// JSONMembers describes the values of each state that is stored as JSON; see schema.JSONMembers.
 	JSONMembers map[string][]string `json:"json_members,omitempty"`
 	// Revision identifies the functions that have computed the state of an operator of a derived table. It is
-	// empty for other operators, and in snapshots up to 95935b5f.
+	// empty for other operators, and in snapshots of earlier releases.
 	Revision string `json:"revision,omitempty"`
-	// Table is nil unless the operator emits or reloads the rows of a table, and in snapshots up to d5441e0d.
+	// Table is nil unless the operator emits or reloads the rows of a table, and in snapshots of earlier releases.
 	Table *Table `json:"table,omitempty"`
 	// Subtasks are in order of their index.
 	Subtasks []Subtask `json:"subtasks"`
@@ -155,9 +157,9 @@ type Operator struct {
 	Enumerator        []byte        `json:"enumerator,omitempty"`
 	// StartPosition describes where the code of a source told it to begin, or is empty.
 	StartPosition string `json:"start_position,omitempty"`
-	// Input is the result of ability.Input.DescribeInput for a source. It is empty in snapshots up to 0e1bc81a.
+	// Input is the result of ability.Input.DescribeInput for a source. Earlier releases lack it.
 	Input string `json:"input,omitempty"`
-	// DecimalForm is the jobcontext.Decimals.Form of a source of upserts. It is empty in snapshots up to d5441e0d.
+	// DecimalForm is the jobcontext.Decimals.Form of a source of upserts. Earlier releases lack it.
 	DecimalForm string `json:"decimal_form,omitempty"`
 	// KeysChecked is true for a source of upserts, unless it has jobcontext.ForReader.LegacyKeys.
 	KeysChecked bool `json:"keys_checked,omitempty"`
@@ -209,7 +211,7 @@ type Subtask struct {
 	Deltas []string `json:"increments,omitempty"`
 	// Native is the keyed state in a backend's own format. It is used instead of File.
 	Native *Native `json:"native,omitempty"`
-	// Rewritten is empty unless later checkpoints may refer to the files with keyed state, and in snapshots up to 0e1bc81a.
+	// Rewritten is empty unless later checkpoints may refer to the files with keyed state. Earlier releases lack it.
 	Rewritten []Rewritten `json:"rewritten,omitempty"`
 	Unkeyed
 }
@@ -222,7 +224,7 @@ type Unkeyed struct {
 	// Splits holds the encoded splits of a source reader.
 	Splits [][]byte `json:"splits,omitempty"`
 	// EventTime is nil unless the subtask has a strategy that makes watermarks and its input continues, and in
-	// snapshots up to d5441e0d.
+	// snapshots of earlier releases.
 	EventTime *splittime.Saved `json:"event_time,omitempty"`
 	// Watermark is the event time of the subtask, or nil if the operator tracks none. After a
 	// restore it decides which records are late and which timers are due.
@@ -244,14 +246,14 @@ type Unkeyed struct {
 	// Waiting is the number of records that wait in keyed state for a retry. It is nil unless the operator has the
 	// option stream.AsyncRetryLater, and if the number is unknown.
 	Waiting *int64 `json:"waiting,omitempty"`
-	// Expiry is nil unless the operator has event-time windows, and in snapshots up to 62153cb.
+	// Expiry is nil unless the operator has event-time windows, and in snapshots of earlier releases.
 	Expiry *Expiry `json:"expiry,omitempty"`
 	// Downtimes is empty unless the subtask has state with a time to live, and had yet to catch up after a restore.
 	Downtimes Downtimes `json:"downtimes,omitempty"`
 	// ReadUntil is the time of the wall clock up to which Dedupe had received all that was written to its sources. It is
-	// nil for other operators, and in snapshots up to 0e1bc81a.
+	// nil for other operators, and in snapshots of earlier releases.
 	ReadUntil *int64 `json:"read_until,omitempty"`
-	// RecordNames is jobcontext.RecordNames.All for a source. It is nil in snapshots up to 0e1bc81a.
+	// RecordNames is jobcontext.RecordNames.All for a source. It is nil in snapshots of earlier releases.
 	RecordNames map[string][]string `json:"record_names,omitempty"`
 	// Published is nil unless the operator is a sink.
 	Published *Published `json:"published,omitempty"`

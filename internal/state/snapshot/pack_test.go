@@ -63,6 +63,7 @@ func TestGoldenPacks(t *testing.T) {
 	dir := filepath.Join("testdata", "v4", "packs")
 	fresh := mem.New()
 	want := sampleMetadata4(t, fresh)
+	want.upgrade()
 	for version, blobs := range map[int]storage.Blobs{MetadataVersion: fresh, 4: file.New(dir)} {
 		m, err := Load(t.Context(), blobs, packDir)
 		check(t, err)

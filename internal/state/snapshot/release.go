@@ -11,18 +11,6 @@ import (
 // compares it with scripts/releases.txt. Commits have no order that a binary could know, so snapshots record this number.
 const Release = 10
 
-// IsNewer reports whether a later release has written the snapshot. Its metadata may be listed and inspected, but
-// its state must not be restored or edited: this release skips the members that it does not know.
-func (m *Metadata) IsNewer() bool { return m.Release > Release }
-
-// firstWithLSM is the first release that writes Operator.LSM.
-const firstWithLSM = 9
-
-// MayUseLSM reports whether the writer of the snapshot may store the keyed state of op as lsm files.
-func (m *Metadata) MayUseLSM(op *Operator) bool {
-	return len(op.States) > 0 && (op.LSM || m.Release < firstWithLSM)
-}
-
 // IsBuiltIn reports whether a format, or the handle of a two-phase sink in it, belongs to a connector of Weir.
 func IsBuiltIn(f codec.Format) bool {
 	return strings.HasPrefix(f.ID[strings.LastIndexByte(f.ID, '+')+1:], "weir.")

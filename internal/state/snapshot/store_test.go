@@ -102,6 +102,7 @@ func storeAndLoad(t *testing.T, blobs storage.Blobs, sample func(int) *Metadata,
 		t.Error("Store changed its argument")
 	}
 	m.FormatVersion = MetadataVersion // The members that a snapshot uses do not matter.
+	m.upgrade()
 	for _, at := range []string{dir, dir + "/", dir + "/" + MetadataName} {
 		got, err := Load(t.Context(), blobs, at)
 		check(t, err)

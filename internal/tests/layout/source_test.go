@@ -17,9 +17,9 @@ import (
 // sources maps the folder of each package to its files for all platforms and tags, without tests.
 type sources map[string][]*ast.File
 
-func parseSources(root fs.FS) (sources, error) {
-	found := sources{}
-	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
+// walkSources calls visit with each Go file outside bench that is no test.
+func walkSources(root fs.FS, visit func(name string, text []byte) error) error {
+	return fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
@@ -32,6 +32,13 @@ func parseSources(root fs.FS) (sources, error) {
 		if err != nil {
 			return err
 		}
+		return visit(name, text)
+	})
+}
+
+func parseSources(root fs.FS) (sources, error) {
+	found := sources{}
+	err := walkSources(root, func(name string, text []byte) error {
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
 		found[path.Dir(name)] = append(found[path.Dir(name)], file)
 		return err

@@ -117,6 +117,10 @@ func TestAnswerIsProvisionalWhileTheLeaderMayWriteLSMFiles(t *testing.T) {
 			t.Errorf("%s: the answer is provisional: %t, want %t", backend, got, want)
 		}
 		m.Release = 8 // It did not record the backend.
+		encoded, err := stored.EncodeMetadata(m)
+		expect.NoError(t, err)
+		m, err = stored.DecodeMetadata(encoded)
+		expect.NoError(t, err)
 		if !isProvisional(m) {
 			t.Errorf("%s: the answer for an earlier release is final", backend)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
 // recordCodec is the codec of the records that an accumulator holds.
@@ -31,7 +30,7 @@ type recordCodec[T any] struct {
 
 func newRecordCodec[T any](c codec.Codec[T]) recordCodec[T] {
 	t := reflect.TypeFor[T]()
-	r := recordCodec[T]{Codec: c, lossy: oldcodec.Of(c), copiesInput: alias.HasPointers(t)}
+	r := recordCodec[T]{Codec: c, lossy: anycodec.Lossy(c), copiesInput: alias.HasPointers(t)}
 	switch exact := anycodec.Replacement(t, c); {
 	case exact == nil:
 	case r.revised(): // The mark already distinguishes c from its predecessor.
