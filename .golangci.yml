@@ -56,10 +56,6 @@ linters:
       # "unused" of the full tier checks these packages with a newer version.
       - path: ^(connector/(connectortest|filesink|funcsink|hybrid|kafka|postgres|splitreader|writeahead)/)
         linters: [unused]
-      # These names are deprecated for jobs. The engine and its tests still use them.
-      - text: "SA1019: .*internal part of the engine"
-        path-except: ^(examples|docs)/
-        linters: [staticcheck]
       - path: ^(examples|bench)/
         linters: [forbidigo]
       # In a synctest bubble sleeping moves the virtual clock.

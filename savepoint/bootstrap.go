@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -45,7 +44,7 @@ func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state
 		return fmt.Errorf("operator %q: %w", operator, err)
 	}
 	p := w.add(operator)
-	p.listMembers(slices.Concat(d.reg.Fields(), (*cell.Registry)(d.reg).ListFields()))
+	p.listMembers(slices.Concat(d.reg.Fields(), d.reg.ListFields()))
 	p.op.KeyFormat, p.op.MaxParallelism = &key, w.max
 	all := keygroup.Range{First: 0, Last: w.max - 1}
 	p.write = func(_ context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
@@ -114,7 +113,7 @@ func BootstrapUnkeyed[S any](w *Writer, operator string, newS func(*state.Regist
 		return err
 	}
 	p := w.add(operator)
-	p.listMembers((*cell.Registry)(d.reg).ListFields())
+	p.listMembers(d.reg.ListFields())
 	p.unkeyed = func(sub snapshot.Subtask) ([]snapshot.ListState, error) {
 		return d.unkeyed(sub, func(_ int, handles S) error { return fill(handles) })
 	}
@@ -182,7 +181,7 @@ func EditUnkeyed[S any](w *Writer, operator string, newS func(*state.Registry) S
 	}
 	p.unkeyed = func(sub snapshot.Subtask) ([]snapshot.ListState, error) { return d.unkeyed(sub, fn) }
 	p.noteConversions(d.reg)
-	p.listMembers((*cell.Registry)(d.reg).ListFields())
+	p.listMembers(d.reg.ListFields())
 	return nil
 }
 

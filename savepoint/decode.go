@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/window"
 )
 
 // entryDecoder decodes the entries of one keyed state.
@@ -24,7 +24,7 @@ type entryDecoder struct {
 	size int
 	// sizeUnknown is true if that size cannot be determined, so entries cannot be split.
 	sizeUnknown bool
-	windows     window.Assigner
+	windows     windowkind.Assigner
 	hasWindows  bool // true if windows is set
 }
 
@@ -42,7 +42,7 @@ func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *en
 		d.size = codec.FixedSize(format)
 		if at := strings.LastIndex(st.Detail, " in "); at >= 0 {
 			var err error
-			d.windows, err = window.Parse(st.Detail[at+len(" in "):])
+			d.windows, err = windowkind.Parse(st.Detail[at+len(" in "):])
 			d.hasWindows = err == nil
 		}
 	case List, Map:

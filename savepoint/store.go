@@ -39,7 +39,7 @@ func (k *Keys[K]) Select(key K) {
 // declared holds a function's constructor and the states that it declares.
 type declared[S any] struct {
 	operator string
-	reg      *state.Registry
+	reg      *cell.Registry
 	newS     func(*state.Registry) S
 }
 
@@ -49,16 +49,16 @@ func declare[S any](operator string, newS func(*state.Registry) S, stored ...sna
 	if newS == nil {
 		return nil, fmt.Errorf("operator %q: the constructor is nil", operator)
 	}
-	d := &declared[S]{operator, state.NewRegistry(operator), newS}
-	(*cell.Registry)(d.reg).SetStored(stored...)
-	newS(d.reg)
+	d := &declared[S]{operator, cell.NewRegistry(operator), newS}
+	d.reg.SetStored(stored...)
+	newS((*state.Registry)(d.reg))
 	return d, d.reg.Err()
 }
 
 // store holds some key groups of an operator's state in the heap backend, as a running job does.
 type store[K comparable, S any] struct {
 	Keys[K]
-	reg *state.Registry
+	reg *cell.Registry
 	cur entry.Cursor
 	// handles is the result of the constructor.
 	handles S
@@ -68,7 +68,7 @@ type store[K comparable, S any] struct {
 func bind[K comparable, S any](d *declared[S], groups keygroup.Range, max int, pool *memory.Pool, now func() int64) (*store[K, S], error) {
 	s := &store[K, S]{}
 	s.reg = d.reg.Bind(&s.cur)
-	s.handles = d.newS(s.reg)
+	s.handles = d.newS((*state.Registry)(s.reg))
 	err := s.reg.Err()
 	if err != nil {
 		return nil, err
@@ -262,7 +262,7 @@ func EachUnkeyed[S any](s *Snapshot, operator string, newS func(*state.Registry)
 // including the states that are not declared.
 func (d *declared[S]) unkeyed(sub snapshot.Subtask, fn func(int, S) error) ([]snapshot.ListState, error) {
 	reg := d.reg.Bind(new(entry.Cursor))
-	handles := d.newS(reg)
+	handles := d.newS((*state.Registry)(reg))
 	if err := reg.Err(); err != nil {
 		return nil, err
 	}
@@ -286,7 +286,7 @@ func (d *declared[S]) unkeyed(sub snapshot.Subtask, fn func(int, S) error) ([]sn
 }
 
 // noteConversions records the effects of reading the stored states with the declarations of an edit.
-func (p *plannedOperator) noteConversions(r *state.Registry) {
+func (p *plannedOperator) noteConversions(r *cell.Registry) {
 	p.notes = append(p.notes, operator.RestoreNotes(r, &p.op)...)
 }
 

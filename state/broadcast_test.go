@@ -18,7 +18,7 @@ func newBroadcast[K comparable, V any](t testing.TB, opts ...Option) (*Registry,
 	r := NewRegistry("op")
 	b := BroadcastIn[K, V](r, "rules", opts...)
 	ok(t, r.Err())
-	r.AllowBroadcast(true)
+	r.core().AllowBroadcast(true)
 	return r, b
 }
 
@@ -81,10 +81,10 @@ func TestBroadcastModel(t *testing.T) {
 // restored returns the state restored from a snapshot of r.
 func restored(t *testing.T, r *Registry) (*Registry, Broadcast[string, []int]) {
 	t.Helper()
-	lists, err := r.SnapshotLists()
+	lists, err := r.core().SnapshotLists()
 	ok(t, err)
 	next, b := newBroadcast[string, []int](t)
-	ok(t, next.RestoreLists(lists))
+	ok(t, next.core().RestoreLists(lists))
 	return next, b
 }
 
@@ -114,7 +114,7 @@ func TestBroadcastChangesDuringAnIteration(t *testing.T) {
 func TestBroadcastIsReadOnly(t *testing.T) {
 	r, b := newBroadcast[string, int](t)
 	ok(t, b.Put("a", 1))
-	r.AllowBroadcast(false)
+	r.core().AllowBroadcast(false)
 	for what, err := range map[string]error{"Put": b.Put("a", 2), "Remove": b.Remove("a"), "Clear": b.Clear()} {
 		if !errors.Is(err, ErrReadOnly) {
 			t.Errorf("%s: %v", what, err)
@@ -136,10 +136,10 @@ func TestBroadcastKeysAreCanonical(t *testing.T) {
 	ok(t, b.Put(math.Copysign(0, -1), "c"))
 	ok(t, b.Put(0, "d"))
 	equals(t, "entries", b.Len(), 2)
-	lists, err := r.SnapshotLists()
+	lists, err := r.core().SnapshotLists()
 	ok(t, err)
 	r, b = newBroadcast[float64, string](t)
-	ok(t, r.RestoreLists(lists))
+	ok(t, r.core().RestoreLists(lists))
 	v, _, err := b.Get(math.NaN())
 	ok(t, err)
 	equals(t, "NaN", v, "b")
@@ -151,12 +151,12 @@ func TestBroadcastKeysAreCanonical(t *testing.T) {
 // The stored format must not change: see docs/internals/format/metadata.md.
 func TestBroadcastStoredFormat(t *testing.T) {
 	r, b := newBroadcast[string, int32](t)
-	lists, err := r.SnapshotLists()
+	lists, err := r.core().SnapshotLists()
 	ok(t, err)
 	equals(t, "items of an empty map", len(lists[0].Items), 0)
 	ok(t, b.Put("tea", 3))
 	ok(t, b.Put("", -1))
-	lists, err = r.SnapshotLists()
+	lists, err = r.core().SnapshotLists()
 	ok(t, err)
 	equals(t, "stored", lists, []snapshot.ListState{{
 		Name: "rules", Kind: "broadcast", Format: codec.Format{ID: "int32", Version: 1, Size: 4}, Key: codec.Format{ID: "string", Version: 1},
@@ -193,7 +193,7 @@ func TestBroadcastCorrupt(t *testing.T) {
 		r, b := newBroadcast[string, string](t)
 		s := b.m.Describe()
 		s.Items = [][]byte{c.item}
-		err := r.RestoreLists([]snapshot.ListState{s})
+		err := r.core().RestoreLists([]snapshot.ListState{s})
 		wants(t, fmt.Errorf("%s: %w", name, err), `operator "op"`, `broadcast state "rules"`, c.says)
 	}
 }
@@ -203,7 +203,7 @@ func FuzzBroadcast(f *testing.F) {
 	for i := range 5 {
 		ok(f, b.Put(fmt.Sprint("key", i), int64(i)))
 	}
-	lists, err := r.SnapshotLists()
+	lists, err := r.core().SnapshotLists()
 	ok(f, err)
 	f.Add(lists[0].Items[0])
 	f.Add([]byte{1, 'k'})
@@ -211,13 +211,13 @@ func FuzzBroadcast(f *testing.F) {
 		r, b := newBroadcast[string, int64](t)
 		s := b.m.Describe()
 		s.Items = [][]byte{item}
-		if r.RestoreLists([]snapshot.ListState{s}) != nil {
+		if r.core().RestoreLists([]snapshot.ListState{s}) != nil {
 			return
 		}
-		again, err := r.SnapshotLists()
+		again, err := r.core().SnapshotLists()
 		ok(t, err)
 		next, c := newBroadcast[string, int64](t)
-		ok(t, next.RestoreLists(again))
+		ok(t, next.core().RestoreLists(again))
 		equals(t, "restored", maps.Collect(c.All()), maps.Collect(b.All()))
 	})
 }

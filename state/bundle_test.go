@@ -23,7 +23,7 @@ type bundled struct {
 
 func declareBundled(r *Registry) *bundled {
 	b := &bundled{bundle: cell.NewBundle(r.core()), list: ListIn[uint8](r, "list")}
-	b.listed = b.bundle.AddList(r.Fields()[0])
+	b.listed = b.bundle.AddList(r.core().Fields()[0])
 	b.numbers = cell.BundledMapIn[int64](r.core(), b.bundle, "numbers", anycodec.TypeOf[int32](), cell.Options{})
 	b.texts = cell.BundledMapIn[int64](r.core(), b.bundle, "texts", anycodec.TypeOf[string](), cell.Options{})
 	return b
@@ -104,7 +104,7 @@ func (b *bundled) expect(t *testing.T, m *bundleModel, keys int) {
 // isOneBlock reports whether the key 0 has several collections, which all have the same block.
 func isOneBlock(s *store) bool {
 	var blocks []uint32
-	for _, f := range s.reg.Fields() {
+	for _, f := range s.reg.core().Fields() {
 		if f.Has(s.ptr(0)) {
 			blocks = append(blocks, uint32(f.Span(s.ptr(0), true).Block))
 		}
@@ -134,7 +134,7 @@ func TestBundleEqualsSeparateCollections(t *testing.T) {
 			wasOneBlock = !wasOneBlock
 		}
 		if r.IntN(20) == 0 { // A tier can move a single collection out of memory, and load it again.
-			f, p, a := s.reg.Fields()[r.IntN(3)], s.ptr(0), s.cur.Arena
+			f, p, a := s.reg.core().Fields()[r.IntN(3)], s.ptr(0), s.cur.Arena
 			if f.Has(p) {
 				value, err := f.Append(nil, p, a.View())
 				ok(t, err)
@@ -155,7 +155,7 @@ func TestBundleEqualsSeparateCollections(t *testing.T) {
 	if moves < 30 {
 		t.Errorf("%d moves between the forms: the case tests little", moves)
 	}
-	for _, f := range s.reg.Fields() {
+	for _, f := range s.reg.core().Fields() {
 		if f.Has(s.ptr(0)) {
 			f.Clear(s.ptr(0), s.cur.Arena)
 		}

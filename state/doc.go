@@ -3,8 +3,7 @@
 // Most functions need only [ValueIn], [ListIn] or [MapIn], perhaps with a [TTL], and [EventTimers]
 // or [ProcessingTimers]. [ReducingIn] and [AggregatingIn] fold values as they are added.
 // [OperatorListIn], [UnionListIn] and [BroadcastIn] declare state that has no key. [RawIn] and
-// [KeyedRawIn] store bytes that the function encodes itself. The deprecated names belong to the
-// engine.
+// [KeyedRawIn] store bytes that the function encodes itself.
 //
 // A function's constructor takes a [Registry] and declares its state there:
 //

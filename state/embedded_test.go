@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -74,7 +75,7 @@ func declareEmbedding(r *Registry) *embedding {
 
 // add puts m into every state.
 func (e *embedding) add(t *testing.T, s *store, m measured) {
-	s.reg.AllowBroadcast(true)
+	s.reg.core().AllowBroadcast(true)
 	h, key := history{[]measured{m}, "h"}, graded{1, m.N}
 	ok(t, e.value.Set(m))
 	ok(t, e.nested.Set(h))
@@ -124,7 +125,7 @@ type savedStates struct {
 
 func saveStates(t *testing.T, s *store) savedStates {
 	keyed := s.snapshot(t)
-	lists, err := s.reg.SnapshotLists()
+	lists, err := s.reg.core().SnapshotLists()
 	ok(t, err)
 	saved := savedStates{States: keyed.states, Values: keyed.values, Lists: lists}
 	for i := range lists {
@@ -139,7 +140,7 @@ func (saved savedStates) restore(t *testing.T) (*store, *embedding) {
 	for i := range saved.Lists {
 		saved.Lists[i].Items = saved.Items[i]
 	}
-	ok(t, s.reg.RestoreLists(saved.Lists))
+	ok(t, s.reg.core().RestoreLists(saved.Lists))
 	s.seek(0)
 	return s, e
 }
@@ -170,7 +171,7 @@ func TestGoldenLossyStateOpensAndThenKeepsEveryField(t *testing.T) {
 	saved := readLossyGolden(t)
 	s, e := saved.restore(t)
 	e.expect(t, measuredAt(5, 0))
-	notes := strings.Join(Notes("op", s.reg.Fields(), saved.States), "\n")
+	notes := strings.Join(cell.Notes("op", s.reg.core().Fields(), saved.States), "\n")
 	if !strings.Contains(notes, `state "value": an earlier release stored only a part`) {
 		t.Errorf("the notes do not mention the lost fields: %q", notes)
 	}

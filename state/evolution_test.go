@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // evolve stores values as Old in every kind of state that has values, restores
@@ -85,17 +86,17 @@ func evolveOperatorState[Old, New any](t *testing.T, was []Old, is []New, opts [
 	oldList.Update(was)
 	oldUnion.Update(was)
 	m := BroadcastIn[string, Old](old, "broadcast")
-	old.AllowBroadcast(true)
+	old.core().AllowBroadcast(true)
 	for i, v := range was {
 		ok(t, m.Put(fmt.Sprint(i), v))
 	}
-	lists, err := old.SnapshotLists()
+	lists, err := old.core().SnapshotLists()
 	ok(t, err)
 	list := OperatorListIn[New](now, "list", opts...)
 	union := UnionListIn[New](now, "union", opts...)
 	entries := BroadcastIn[string, New](now, "broadcast", opts...)
 	ok(t, now.Err())
-	ok(t, now.RestoreLists(lists))
+	ok(t, now.core().RestoreLists(lists))
 	equals(t, "operator list", list.Get(), is)
 	equals(t, "union list", union.Get(), is)
 	for i := range is {
@@ -178,14 +179,14 @@ func refuse[Old, New any](t *testing.T, words ...string) {
 	MapIn[string, New](now, "map")
 	OperatorListIn[New](now, "elements")
 	BroadcastIn[string, New](now, "broadcast")
-	lists, err := old.SnapshotLists()
+	lists, err := old.core().SnapshotLists()
 	ok(t, err)
-	err = now.Check(old.core().KeyedStates())
+	err = now.core().Check(old.core().KeyedStates())
 	if !errors.Is(err, ErrIncompatible) {
 		t.Errorf("%v is not ErrIncompatible", err)
 	}
 	wants(t, err, append(words, `state "value"`, `state "list"`, `state "map"`, "state.Migrate")...)
-	err = now.CheckLists(lists)
+	err = now.core().CheckLists(lists)
 	if !errors.Is(err, ErrIncompatible) {
 		t.Errorf("%v is not ErrIncompatible", err)
 	}
@@ -234,8 +235,8 @@ func TestMigrateFails(t *testing.T) {
 	ok(t, old.value.Set(accountV2{1, "?"}))
 	stored := s.snapshot(t)
 	s, _ = newStore(t, 1, declareEvery[accountV3](false, []Option{Migrate(v2to3)}))
-	ok(t, s.reg.Check(stored.states))
-	conv, err := s.reg.Fields()[0].Conversion(stored.states[0])
+	ok(t, s.reg.core().Check(stored.states))
+	conv, err := s.reg.core().Fields()[0].Conversion(stored.states[0])
 	ok(t, err)
 	_, err = conv.Append(nil, stored.values[0]["value"])
 	wants(t, err, "migrate state.accountV2 to state.accountV3", `"?" is no currency`)
@@ -263,7 +264,7 @@ func TestEvolutionOfAccumulators(t *testing.T) {
 	// A different aggregate needs a migration.
 	r := NewRegistry("op")
 	AggregatingIn(r, "a", lastFlat{})
-	wants(t, r.Check(stored.states), "an accumulator cannot be restored into a different aggregator", "state.Migrate")
+	wants(t, r.core().Check(stored.states), "an accumulator cannot be restored into a different aggregator", "state.Migrate")
 	s, flat := newStore(t, 1, func(r *Registry) Aggregating[int64, accV3, string] {
 		return AggregatingIn(r, "a", extremes3{}, Migrate(func(v accV1) (accV3, error) { return accV3(v), nil }))
 	})
@@ -335,7 +336,7 @@ func TestEvolutionOfNamesAlone(t *testing.T) {
 	old, now := NewRegistry("op"), NewRegistry("op")
 	ValueIn[v1](old, "s")
 	ValueIn[v2](now, "s")
-	conv, err := now.Fields()[0].Conversion(old.core().KeyedStates()[0])
+	conv, err := now.core().Fields()[0].Conversion(old.core().KeyedStates()[0])
 	ok(t, err)
 	equals(t, "same", conv.Same(), true)
 }
@@ -346,7 +347,7 @@ func TestNotes(t *testing.T) {
 	type v2 struct{ NUMBER, Old int64 }
 	ValueIn[v1](old, "s")
 	ValueIn[v2](now, "s")
-	equals(t, "notes", Notes("op", now.Fields(), old.core().KeyedStates()), []string{
+	equals(t, "notes", cell.Notes("op", now.core().Fields(), old.core().KeyedStates()), []string{
 		`operator "op": state "s": field NUMBER is new`,
 		`operator "op": state "s": field Number is dropped, and another is new; if it was renamed, give the new field the tag ` + "`avro:\"NUMBER,alias=Number\"`",
 	})

@@ -30,7 +30,7 @@ func FuzzLoad(f *testing.F) {
 		}
 		build := func(r *Registry) subject { return kinds[names[int(kind)%len(names)]](r, "state", l) }
 		s, sub := newStore(t, 1, build)
-		field := s.reg.Fields()[0]
+		field := s.reg.core().Fields()[0]
 		if err := field.Load(src, timed, s.ptr(0), s.cur.Arena, s.cur.Now); err != nil {
 			if s.present(0) != 0 {
 				t.Fatalf("present after %v", err)
@@ -66,7 +66,7 @@ func FuzzPrune(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, kind uint8, later int64, src []byte) {
 		s, _ := newStore(t, 1, func(r *Registry) subject { return kinds[names[int(kind)%len(names)]](r, "state", life{ttl: 50}) })
-		field, now := s.reg.Fields()[0], s.cur.Now
+		field, now := s.reg.core().Fields()[0], s.cur.Now
 		if later > 0 && later < 1000 {
 			now += later
 		}
@@ -155,6 +155,6 @@ func TestLoadReplacesExistingState(t *testing.T) {
 	ok(t, m.Put("b", "y"))
 	s.load(t, saved)
 	equals(t, "keys", slices.Collect(m.Keys()), []string{"a"})
-	ok(t, s.reg.Fields()[0].Load([]byte{0}, false, s.ptr(0), s.cur.Arena, 0))
+	ok(t, s.reg.core().Fields()[0].Load([]byte{0}, false, s.ptr(0), s.cur.Arena, 0))
 	equals(t, "presence after an empty map", *entry.Bits(s.ptr(0))&entry.Present, uint32(0))
 }

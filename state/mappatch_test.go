@@ -18,7 +18,7 @@ func TestPatchAppliesToEveryLaterVersion(t *testing.T) {
 	var now uint32
 	s.cur.Snapshots = &now
 	rng := rand.New(rand.NewPCG(1, 2))
-	f := s.reg.Fields()[0]
+	f := s.reg.core().Fields()[0]
 	model := map[int64]int64{-1: 0}
 	ok(t, h.Put(-1, 0))
 	versions, patched := [][]byte{nil}, 0

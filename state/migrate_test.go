@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 type (
@@ -112,7 +113,7 @@ func TestMigrateFromJSON(t *testing.T) {
 	check := func(option Option) error {
 		r := NewRegistry("op")
 		declareEvery[price](false, []Option{option})(r)
-		return r.Check(s.snapshot(t).states)
+		return r.core().Check(s.snapshot(t).states)
 	}
 	c, err := codec.Migrate(nil, nil, fromEuros)
 	ok(t, err)
@@ -131,12 +132,16 @@ func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 	)
 	f, err := cell.AccumulatorRepresentation(anycodec.TypeOf[cents]())
 	ok(t, err)
-	_, _, err = Accumulator[cents](f.Place.Format, false, nil, Migrate(zeroOf[euros, cents]))
+	_, _, err = convertAccumulators[cents](f.Place.Format, false, Migrate(zeroOf[euros, cents]))
 	wants(t, err, "cannot be restored into a different aggregator")
-	_, _, err = Accumulator[mills](f.Place.Format, false, nil, Migrate(zeroOf[dimes, cents]), Migrate(zeroOf[cents, mills]))
+	_, _, err = convertAccumulators[mills](f.Place.Format, false, Migrate(zeroOf[dimes, cents]), Migrate(zeroOf[cents, mills]))
 	wants(t, err, "have the same stored format")
-	_, _, err = Accumulator[mills](f.Place.Format, false, nil, Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, mills]))
+	_, _, err = convertAccumulators[mills](f.Place.Format, false, Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, mills]))
 	ok(t, err)
+}
+
+func convertAccumulators[Acc any](stored codec.Format, same bool, opts ...Option) (int, entry.Conversion, error) {
+	return cell.AccumulatorConversion(anycodec.TypeOf[Acc](), stored, same, nil, collect(opts))
 }
 
 // An accumulator stores enumerations by number, whereas a value stores them by name.
@@ -152,7 +157,7 @@ func TestMigrateAccumulatorsWithNames(t *testing.T) {
 	ok(t, err)
 	twice := Migrate(func(v v1) (v2, error) { return v2{v.Worst, 2 * int64(v.Worst)}, nil })
 	for _, same := range []bool{true, false} {
-		_, conv, err := Accumulator[v2](f.Place.Format, same, nil, twice)
+		_, conv, err := convertAccumulators[v2](f.Place.Format, same, twice)
 		ok(t, err)
 		got, err := conv.Append(nil, []byte{0: 3, 7: 0})
 		ok(t, err)
@@ -162,7 +167,7 @@ func TestMigrateAccumulatorsWithNames(t *testing.T) {
 	s, _ := newStore(t, 1, func(r *Registry) any { return AggregatingIn(r, "a", highest{}) })
 	r := NewRegistry("op")
 	AggregatingIn(r, "a", extremes3{}, Migrate(zeroOf[level, accV3]))
-	ok(t, r.Check(s.snapshot(t).states))
+	ok(t, r.core().Check(s.snapshot(t).states))
 }
 
 // wantAmbiguous checks that a stored price is refused.
@@ -174,7 +179,7 @@ func wantAmbiguous[Old, New any](t *testing.T) {
 	for _, option := range []Option{Migrate(zeroOf[Old, New]), Codec(c)} {
 		r := NewRegistry("op")
 		declareEvery[New](false, []Option{option})(r)
-		wants(t, r.Check(s.snapshot(t).states), "a guess could skip or repeat a migration")
+		wants(t, r.core().Check(s.snapshot(t).states), "a guess could skip or repeat a migration")
 	}
 }
 

@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"slices"
 
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Raw is a handle on per-subtask state that the function encodes itself, such as an index or a
@@ -136,33 +134,5 @@ func (s *KeyedRaw) Write(group int, write func(w io.Writer) error) error {
 		return s.s.Failed(group, err)
 	}
 	*at = b
-	return nil
-}
-
-// RawPart is the content of a KeyedRaw state at a barrier.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-type RawPart struct {
-	State snapshot.State
-	first int
-	bytes [][]byte
-}
-
-// FreezeRaw returns the current content of the KeyedRaw states. Later writes do not affect it.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) FreezeRaw() []RawPart {
-	var parts []RawPart
-	for _, s := range r.core().Raws() {
-		parts = append(parts, RawPart{s.State(), r.core().Groups().First, slices.Clone(s.Bytes)})
-	}
-	return parts
-}
-
-// Group returns the bytes of a key group, nil if there are none.
-func (p RawPart) Group(group int) []byte {
-	if i := group - p.first; i >= 0 && i < len(p.bytes) {
-		return p.bytes[i]
-	}
 	return nil
 }

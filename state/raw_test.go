@@ -54,7 +54,7 @@ func TestRaw(t *testing.T) {
 	ok(t, raw.Add(says("")))
 	ok(t, raw.Add(says("three")))
 	equals(t, "length", raw.Len(), 3)
-	lists, err := r.SnapshotLists()
+	lists, err := r.core().SnapshotLists()
 	ok(t, err)
 	raw.Clear()
 	ok(t, raw.Add(says("later")))
@@ -62,13 +62,13 @@ func TestRaw(t *testing.T) {
 
 	next := NewRegistry("op")
 	raw = RawIn(next, "model")
-	ok(t, next.RestoreLists(lists))
+	ok(t, next.core().RestoreLists(lists))
 	equals(t, "restored", partsOf(t, raw), []string{"one", "", "three"})
 	for range raw.Parts() {
 		raw.Clear()
 	}
 	equals(t, "cleared", partsOf(t, raw), []string(nil))
-	ok(t, next.RestoreLists(nil))
+	ok(t, next.core().RestoreLists(nil))
 	equals(t, "restored from nothing", raw.Len(), 0)
 }
 
@@ -93,17 +93,17 @@ func TestKeyedRaw(t *testing.T) {
 	}
 
 	cur := new(entry.Cursor)
-	r := declared.Bind(cur)
+	r := (*Registry)(declared.core().Bind(cur))
 	raw := KeyedRawIn(r, "sketches")
 	ok(t, r.Err())
-	r.BindGroups(keygroup.Range{First: 4, Last: 6}, 10)
+	r.core().BindGroups(keygroup.Range{First: 4, Last: 6}, 10)
 	equals(t, "groups", slices.Collect(raw.Groups()), []int{4, 5, 6})
 	if _, err := raw.Group(); !errors.Is(err, ErrNoKey) {
 		t.Errorf("the key group without a current key: %v", err)
 	}
 	ok(t, raw.Write(4, says("four")))
 	ok(t, raw.Write(6, says("six")))
-	frozen := r.FreezeRaw()
+	frozen := r.core().FreezeRaw()
 	ok(t, raw.Write(6, says("")))
 	err := raw.Write(4, half)
 	wants(t, err, `raw state "sketches"`, "key group 4", "half of it")
@@ -120,14 +120,14 @@ func TestKeyedRaw(t *testing.T) {
 		}
 	}
 
-	next := declared.Bind(cur)
+	next := (*Registry)(declared.core().Bind(cur))
 	restored := KeyedRawIn(next, "sketches")
-	next.BindGroups(keygroup.Range{First: 6, Last: 9}, 10)
-	ok(t, next.RestoreRaw(6, frozen[0].State, frozen[0].Group(6)))
+	next.core().BindGroups(keygroup.Range{First: 6, Last: 9}, 10)
+	ok(t, next.core().RestoreRaw(6, frozen[0].State, frozen[0].Group(6)))
 	equals(t, "as of the barrier", bytesOf(t, restored, 6), "six")
-	if err := next.RestoreRaw(4, frozen[0].State, []byte("four")); !errors.Is(err, ErrNoGroup) {
+	if err := next.core().RestoreRaw(4, frozen[0].State, []byte("four")); !errors.Is(err, ErrNoGroup) {
 		t.Errorf("a restore of a group of another subtask: %v", err)
 	}
 	frozen[0].State.Name = "gone"
-	wants(t, next.RestoreRaw(6, frozen[0].State, nil), `operator "op"`, `no raw state "gone"`)
+	wants(t, next.core().RestoreRaw(6, frozen[0].State, nil), `operator "op"`, `no raw state "gone"`)
 }

@@ -32,7 +32,7 @@ func TestO01Redistribution(t *testing.T) {
 		{[]string{"a"}, []string{"a", "", ""}},
 	} {
 		var got []string
-		for _, ls := range Redistribute(lists(c.old...), len(c.want)) {
+		for _, ls := range snapshot.Redistribute(lists(c.old...), len(c.want)) {
 			text := ""
 			for _, item := range ls[0].Items {
 				text += string(item)
@@ -64,7 +64,7 @@ func TestO03UnionListGoesToAll(t *testing.T) {
 		5: {"abc 1 x", "abc 2 y", "abc 3 x", "abc  y", "abc  x"},
 	} {
 		var got []string
-		for _, lists := range Redistribute(old, parallelism) {
+		for _, lists := range snapshot.Redistribute(old, parallelism) {
 			var of []string
 			for _, l := range lists {
 				of = append(of, string(bytes.Join(l.Items, nil)))
@@ -73,7 +73,7 @@ func TestO03UnionListGoesToAll(t *testing.T) {
 		}
 		equals(t, fmt.Sprintf("at %d", parallelism), got, want)
 	}
-	equals(t, "from nothing", Redistribute(nil, 2), make([][]snapshot.ListState, 2))
+	equals(t, "from nothing", snapshot.Redistribute(nil, 2), make([][]snapshot.ListState, 2))
 }
 
 // The subtasks that get an extra item rotate: each list continues where the previous list stopped.
@@ -83,7 +83,7 @@ func TestRedistributionRotates(t *testing.T) {
 		old = append(old, snapshot.ListState{Name: name, Items: [][]byte{[]byte(name + "1"), []byte(name + "2")}})
 	}
 	var got [][]string
-	for _, lists := range Redistribute([][]snapshot.ListState{old}, 3) {
+	for _, lists := range snapshot.Redistribute([][]snapshot.ListState{old}, 3) {
 		var of []string
 		for _, l := range lists {
 			for _, item := range l.Items {

@@ -88,12 +88,12 @@ func TestConstructorMustDeclareTheSame(t *testing.T) {
 	EventTimers(recorded)
 	ok(t, recorded.Err())
 
-	same := recorded.Bind(&entry.Cursor{})
+	same := (*Registry)(recorded.core().Bind(&entry.Cursor{}))
 	ValueIn[int](same, "a")
 	EventTimers(same)
 	ok(t, same.Err())
 
-	other := recorded.Bind(&entry.Cursor{})
+	other := (*Registry)(recorded.core().Bind(&entry.Cursor{}))
 	ValueIn[string](other, "a")
 	wants(t, other.Err(), `"a"`, "value of int64", "value of string", "event-timers", "nothing")
 }
@@ -106,7 +106,7 @@ func TestCheckNamesBothFormats(t *testing.T) {
 		return r
 	}
 	states := func(r *Registry) (s []snapshot.State) {
-		for _, f := range r.Fields() {
+		for _, f := range r.core().Fields() {
 			s = append(s, f.State())
 		}
 		return s
@@ -135,7 +135,7 @@ func TestCheckNamesBothFormats(t *testing.T) {
 			[]string{"last-flat", "last-fixed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := declare(c.new).Check(states(declare(c.old)))
+			err := declare(c.new).core().Check(states(declare(c.old)))
 			if c.words == nil {
 				ok(t, err)
 				return
@@ -152,9 +152,9 @@ func TestCheckTimers(t *testing.T) {
 	stored := []snapshot.State{{Name: "event-timers", Kind: "event-timers", Format: codec.Format{ID: "timers", Version: 1}}}
 	with, without := NewRegistry("op"), NewRegistry("op")
 	EventTimers(with)
-	ok(t, with.Check(stored))
-	wants(t, without.Check(stored), "event-timers", "no longer declared")
-	equals(t, "domains", with.TimerDomains(), []entry.Domain{entry.EventTime})
+	ok(t, with.core().Check(stored))
+	wants(t, without.core().Check(stored), "event-timers", "no longer declared")
+	equals(t, "domains", with.core().TimerDomains(), []entry.Domain{entry.EventTime})
 }
 
 func TestNoKey(t *testing.T) {
@@ -217,7 +217,7 @@ func TestTimers(t *testing.T) {
 	ok(t, h[0].Set(time.Unix(3, 4_999_999)))
 	ok(t, h[1].DeleteMillis(5001))
 	equals(t, "calls", log, timerLog{"set", "processing-timers", "03.004", "delete", "event-timers", "05.001"})
-	equals(t, "domains", s.reg.TimerDomains(), []entry.Domain{entry.EventTime, entry.ProcessingTime})
+	equals(t, "domains", s.reg.core().TimerDomains(), []entry.Domain{entry.EventTime, entry.ProcessingTime})
 }
 
 func TestCodecOption(t *testing.T) {
@@ -286,24 +286,24 @@ func TestOperatorList(t *testing.T) {
 	got := h.names.Get()
 	got[0] = "changed"
 	equals(t, "list", h.names.Get(), []string{"a", "b", "c"})
-	lists, err := s.reg.SnapshotLists()
+	lists, err := s.reg.core().SnapshotLists()
 	ok(t, err)
 	h.names.Update([]string{"z"})
 	h.ptrs.Add(nil)
-	_, err = s.reg.SnapshotLists()
+	_, err = s.reg.core().SnapshotLists()
 	wants(t, err, "op", "ptrs", "element 0", "nil")
 
 	s, h = newStore(t, 0, build)
 	h.names.Add("old")
-	ok(t, s.reg.RestoreLists(lists))
+	ok(t, s.reg.core().RestoreLists(lists))
 	equals(t, "restored", h.names.Get(), []string{"a", "b", "c"})
 	equals(t, "length", h.names.Len(), 3)
-	ok(t, s.reg.RestoreLists(nil))
+	ok(t, s.reg.core().RestoreLists(nil))
 	equals(t, "restored from nothing", h.names.Get(), []string(nil))
 
 	lists[0].Format.ID = "other"
 	lists[1].Name = "gone"
-	err = s.reg.RestoreLists(lists)
+	err = s.reg.core().RestoreLists(lists)
 	wants(t, err, `"names"`, "other", `"gone"`, "no longer declared")
 	if !errors.Is(err, ErrIncompatible) {
 		t.Errorf("%v is not ErrIncompatible", err)
@@ -333,9 +333,9 @@ func TestOperatorStateOfAnotherKind(t *testing.T) {
 			old, r := NewRegistry("op"), NewRegistry("op")
 			stored.declare(old)
 			wanted.declare(r)
-			lists, err := old.SnapshotLists()
+			lists, err := old.core().SnapshotLists()
 			ok(t, err)
-			err = errors.Join(r.CheckLists(lists), r.Check(old.core().KeyedStates()))
+			err = errors.Join(r.core().CheckLists(lists), r.core().Check(old.core().KeyedStates()))
 			says := []string{`operator "op"`, `state "x"`, "stored as " + stored.is}
 			if is == "nothing" {
 				says = append(says, "no longer declared")

@@ -27,7 +27,7 @@ func rounds(t *testing.T, s *store, sub subject, r *rand.Rand) {
 		sub.op(t, r, 0, s.cur.Now)
 	}
 	f.thaw()
-	if field := s.reg.Fields()[0]; field.Has(s.ptr(0)) {
+	if field := s.reg.core().Fields()[0]; field.Has(s.ptr(0)) {
 		field.Clear(s.ptr(0), s.cur.Arena)
 	}
 	sub.use(empty)
@@ -118,7 +118,7 @@ func formEqual[T any](t *testing.T, v T) {
 	s, h := newStore(t, 1, func(r *Registry) Value[T] { return ValueIn[T](r, "v") })
 	s.seek(0)
 	ok(t, h.Set(v))
-	equals(t, "format of "+reflect.TypeFor[T]().String(), s.reg.Fields()[0].Format, c.Format())
+	equals(t, "format of "+reflect.TypeFor[T]().String(), s.reg.core().Fields()[0].Format, c.Format())
 	equals(t, "stored "+reflect.TypeFor[T]().String(), s.snapshot(t).values[0]["v"], want)
 }
 
@@ -155,7 +155,7 @@ func TestStoredFormats(t *testing.T) {
 		"map":   {1, 1, 'k', 0xFD},
 		"ttl":   {2, 1, 0, 0, 0, 0, 0, 0, 9},
 	})
-	equals(t, "schema", s.reg.Fields()[0].Format, codec.Format{ID: "struct", Version: 1, Size: 21,
+	equals(t, "schema", s.reg.core().Fields()[0].Format, codec.Format{ID: "struct", Version: 1, Size: 21,
 		Schema: "struct{A bool; B int32; _ [4]uint8; C [2]uint16; D complex64}"})
 }
 
@@ -185,7 +185,7 @@ func TestLoadRejectsInvalidValues(t *testing.T) {
 		"k": {{1, 2, 1}},
 		"s": {{1, 5, 'a'}, {1, 0xFF}, {2, 0}},
 	} {
-		for _, f := range s.reg.Fields() {
+		for _, f := range s.reg.core().Fields() {
 			for _, src := range bad {
 				if f.Name != name {
 					continue

@@ -29,12 +29,12 @@ func newStore[F any](t testing.TB, keys int, build func(*Registry) F) (*store, F
 	if err := recorded.Err(); err != nil {
 		t.Fatal(err)
 	}
-	s.reg = recorded.Bind(s.cur)
+	s.reg = (*Registry)(recorded.core().Bind(s.cur))
 	f := build(s.reg)
 	if err := s.reg.Err(); err != nil {
 		t.Fatal(err)
 	}
-	size, err := entry.Plan(8, s.reg.Fields())
+	size, err := entry.Plan(8, s.reg.core().Fields())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func (s *store) present(key int) uint32 { return *entry.Bits(s.ptr(key)) & entry
 
 func (s *store) expire() {
 	for key := range s.entries {
-		for _, f := range s.reg.Fields() {
+		for _, f := range s.reg.core().Fields() {
 			if p := s.ptr(key); f.Expire != nil && f.Has(p) {
 				f.Expire(p, s.cur.Arena, s.cur.Now)
 			}
@@ -74,7 +74,7 @@ func (s *store) expire() {
 }
 
 func (s *store) touch(key int) {
-	for _, f := range s.reg.Fields() {
+	for _, f := range s.reg.core().Fields() {
 		if p := s.ptr(key); f.Touch != nil && f.Has(p) {
 			f.Touch(p, s.cur.Arena.View())
 		}
@@ -106,12 +106,12 @@ type stored struct {
 // encode may run concurrently with the store's goroutine.
 func (f *frozen) encode() (*stored, error) {
 	out := &stored{}
-	for _, field := range f.s.reg.Fields() {
+	for _, field := range f.s.reg.core().Fields() {
 		out.states = append(out.states, field.State())
 	}
 	for _, e := range f.entries {
 		p, values := entry.Ptr(unsafe.Pointer(&e[0])), map[string][]byte{}
-		for _, field := range f.s.reg.Fields() {
+		for _, field := range f.s.reg.core().Fields() {
 			if !field.Has(p) {
 				continue
 			}
@@ -152,7 +152,7 @@ func (s *store) snapshot(t testing.TB) *stored {
 // load restores a snapshot into an empty store.
 func (s *store) load(t testing.TB, from *stored) {
 	t.Helper()
-	if err := s.reg.Check(from.states); err != nil {
+	if err := s.reg.core().Check(from.states); err != nil {
 		t.Fatal(err)
 	}
 	stored := map[string]snapshot.State{}
@@ -160,7 +160,7 @@ func (s *store) load(t testing.TB, from *stored) {
 		stored[st.Name] = st
 	}
 	for key, values := range from.values {
-		for _, f := range s.reg.Fields() {
+		for _, f := range s.reg.core().Fields() {
 			if b, ok := values[f.Name]; ok {
 				conv, err := f.Conversion(stored[f.Name])
 				if err == nil && !conv.Same() {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/windows"
@@ -74,7 +75,7 @@ func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 // Use ProcessWindow if the function needs a context, or emits any other number of records than one.
 func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w window.Assigner,
 	a agg.Aggregator[In, Acc, Mid], emit func(key K, w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.Aggregate(begin(id, "aggregate", opts, s.input()), w, a, emit, nil))
+	return Stream[Out](windows.Aggregate(begin(id, "aggregate", opts, s.input()), windowkind.Assigner(w), a, emit, nil))
 }
 
 // AggregateAll is Aggregate for a stream without keys. The operator has one subtask, which receives
@@ -86,7 +87,7 @@ func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assig
 	if emit != nil {
 		keyed = func(_ NoKey, w window.Span, result Mid) Out { return emit(w, result) }
 	}
-	return Stream[Out](windows.Aggregate(beginAll(id, "aggregate", opts, withoutKey(s)), w, a, keyed, nil))
+	return Stream[Out](windows.Aggregate(beginAll(id, "aggregate", opts, withoutKey(s)), windowkind.Assigner(w), a, keyed, nil))
 }
 
 // withoutKey gives all records of a stream the same key.

@@ -3,6 +3,7 @@ package stream
 import (
 	"iter"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/operator/windows"
 	"github.com/weirstream/weir/window"
 )
@@ -19,7 +20,7 @@ import (
 // function concurrently, and an error fails the attempt. The records must fit in memory; see ApplySeq.
 func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assigner,
 	f func(key K, w window.Span, records []In, emit func(Out)) error, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.Apply(begin(id, "apply", opts, s.input()), w, f))
+	return Stream[Out](windows.Apply(begin(id, "apply", opts, s.input()), windowkind.Assigner(w), f))
 }
 
 // ApplySeq is Apply with a sequence instead of a slice, so that with the lsm backend a window can be larger
@@ -27,7 +28,7 @@ func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assign
 // the call has returned, the sequence panics. Apply and ApplySeq restore each other's state.
 func ApplySeq[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assigner,
 	f func(key K, w window.Span, records iter.Seq[In], emit func(Out)) error, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.ApplySeq(begin(id, "apply", opts, s.input()), w, f))
+	return Stream[Out](windows.ApplySeq(begin(id, "apply", opts, s.input()), windowkind.Assigner(w), f))
 }
 
 // ApplyAll is Apply for a stream without keys. The operator has one subtask, which receives all
@@ -38,5 +39,5 @@ func ApplyAll[In, Out any](s Stream[In], id string, w window.Assigner,
 	if f != nil {
 		keyed = func(_ NoKey, w window.Span, records []In, emit func(Out)) error { return f(w, records, emit) }
 	}
-	return Stream[Out](windows.Apply(beginAll(id, "apply", opts, withoutKey(s)), w, keyed))
+	return Stream[Out](windows.Apply(beginAll(id, "apply", opts, withoutKey(s)), windowkind.Assigner(w), keyed))
 }

@@ -3,6 +3,7 @@ package stream
 import (
 	"iter"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/operator/windows"
 	"github.com/weirstream/weir/window"
 )
@@ -24,14 +25,14 @@ import (
 // watermark.NoEventTime is a build error.
 func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	f func(key K, w window.Span, first []A, second []B, emit func(Out)) error, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.CoGroup(begin(id, "co-group", opts, c.first.input(), c.second.input()), w, f))
+	return Stream[Out](windows.CoGroup(begin(id, "co-group", opts, c.first.input(), c.second.input()), windowkind.Assigner(w), f))
 }
 
 // CoGroupSeq is CoGroup with sequences instead of slices; see ApplySeq. One of the two sequences may be
 // empty, but neither is nil.
 func CoGroupSeq[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	f func(key K, w window.Span, first iter.Seq[A], second iter.Seq[B], emit func(Out)) error, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.CoGroupSeq(begin(id, "co-group", opts, c.first.input(), c.second.input()), w, f))
+	return Stream[Out](windows.CoGroupSeq(begin(id, "co-group", opts, c.first.input(), c.second.input()), windowkind.Assigner(w), f))
 }
 
 // WindowJoin is an inner join of two streams by key and window. When a window fires, it calls join
@@ -40,5 +41,5 @@ func CoGroupSeq[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B
 // refer to, because other pairs share them. Everything else is as for CoGroupSeq.
 func WindowJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,
 	join func(a A, b B) Out, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.Join(begin(id, "window-join", opts, c.first.input(), c.second.input()), w, join))
+	return Stream[Out](windows.Join(begin(id, "window-join", opts, c.first.input(), c.second.input()), windowkind.Assigner(w), join))
 }

@@ -1,7 +1,7 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/endpoint"
 	"github.com/weirstream/weir/watermark"
@@ -24,10 +24,10 @@ import (
 // subtask also holds back event time after a pause of its input, until its next record.
 // A strategy with Align is a build error, because only a source can pause its splits.
 func AssignEventTime[T any](s Stream[T], id string, strategy watermark.Strategy[T], opts ...Option) Stream[T] {
-	return Stream[T](addAssigner(s.input(), id, *erased.Convert[watermark.Strategy[erased.Opaque]](&strategy), opts))
+	return Stream[T](addAssigner(s.input(), id, splittime.Of(splittime.Typed[T](strategy)), opts))
 }
 
-func addAssigner(in declare.Input, id string, strategy watermark.Strategy[erased.Opaque], opts []Option) declare.Stream {
+func addAssigner(in declare.Input, id string, strategy *splittime.Strategy, opts []Option) declare.Stream {
 	c := begin(id, "assign-event-time", opts, in)
 	assigner := &endpoint.Assigner{Records: in.Records, Strategy: strategy}
 	c.Check(assigner.Describe(c.Node))

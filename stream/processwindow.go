@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/operator/function"
 	"github.com/weirstream/weir/internal/operator/windows"
 	"github.com/weirstream/weir/state"
@@ -40,7 +41,7 @@ func ProcessWindow[K comparable, In, Acc, Result, Out any, P WindowProcessor[K, 
 		ctx, instance := bind[K, Out](fn)
 		return instance, func(f window.Firing, result Result) error { return fn.ProcessWindow(ctx, f, result) }
 	}
-	return Stream[Out](windows.Process[K, Out](c, w, a, construct))
+	return Stream[Out](windows.Process[K, Out](c, windowkind.Assigner(w), a, construct))
 }
 
 // AllRecords takes the place of the aggregator of ProcessWindow. The operator then stores the records, and passes them

@@ -3,7 +3,7 @@ package stream
 import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/endpoint"
 	"github.com/weirstream/weir/watermark"
@@ -24,7 +24,7 @@ func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.
 	if len(wm) == 1 {
 		strategy = wm[0]
 	}
-	return Stream[T](addSource(j, id, endpoint.NewSource(src, *erased.Convert[watermark.Strategy[erased.Opaque]](&strategy)), len(wm), opts))
+	return Stream[T](addSource(j, id, endpoint.NewSource(src, splittime.Of(splittime.Typed[T](strategy))), len(wm), opts))
 }
 
 func addSource(j *Job, id string, src *endpoint.Source, strategies int, opts []Option) declare.Stream {

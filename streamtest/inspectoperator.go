@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/host/local"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -57,7 +58,7 @@ func (s operatorState) load(c *core, holds reflect.Type) {
 	c.t.Helper()
 	err := s.asked.Err()
 	if err == nil {
-		err = s.asked.RestoreLists([]snapshot.ListState{s.ListState})
+		err = (*cell.Registry)(s.asked).RestoreLists([]snapshot.ListState{s.ListState})
 	}
 	if errors.Is(err, state.ErrIncompatible) {
 		c.t.Fatalf("operator state %q of operator %q holds elements of %s; the test asks for %v", s.Name, s.operator, s.Format.ID, holds)

@@ -28,7 +28,7 @@ import (
 // changes nothing, for any kind of state, and sees exactly what a restored job would see.
 
 // registryOf returns the declarations of a node's user function, or nil if it has none.
-func registryOf(n *graph.Node) *state.Registry {
+func registryOf(n *graph.Node) *cell.Registry {
 	if f, ok := n.Body.(*operator.Factory); ok {
 		return f.Registry()
 	}
@@ -255,16 +255,16 @@ func inspect[K comparable, H any](s keyState[K], opts []state.Option, named []re
 	if err := asked.Err(); err != nil {
 		s.c.t.Fatal(err)
 	}
-	if want, is := describeState(asked.Fields()[0]), describeState(s.field); want != is {
+	if want, is := describeState((*cell.Registry)(asked).Fields()[0]), describeState(s.field); want != is {
 		s.c.t.Fatalf("state %q of operator %q is declared as %s; the test asks for %s%s", s.field.Name, s.operator, is, want, goTypeHint(want, named))
 	}
 	if s.data == nil {
 		return
 	}
 	cur := new(entry.Cursor)
-	bound := asked.Bind(cur)
+	bound := (*state.Registry)((*cell.Registry)(asked).Bind(cur))
 	handle := declare(bound, opts)
-	s.open(bound.Fields(), cur, func(store *heap.Store[K]) error {
+	s.open((*cell.Registry)(bound).Fields(), cur, func(store *heap.Store[K]) error {
 		if !store.Lookup(s.key, s.hash) {
 			return nil // it has expired
 		}

@@ -5,10 +5,10 @@ import (
 	"github.com/weirstream/weir/internal/operator/endpoint"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Table is a changing set of rows of type V with primary keys of type K. It is a small value, and may
@@ -28,7 +28,7 @@ type Upsert[K comparable, V any] = connector.Upsert[K, V]
 //
 //go:noinline
 func From[K comparable, V any, S connector.Split, E any](j *stream.Job, id string, src connector.Source[Upsert[K, V], S, E], opts ...stream.Option) Table[K, V] {
-	source := endpoint.NewRowSource(src, noEventTime())
+	source := endpoint.NewRowSource(src, splittime.NoEventTime())
 	c, upserts := addSource(j, id, source, opts)
 	rows := c.Helper("rows", declare.KeyBy(upserts, func(r endpoint.Row[K, V]) K { return r.Key }))
 	return Table[K, V]{storeRows(c, rows, source, tables.TypeOf[K, V](), func(r erased.Ref) erased.Ref {
@@ -43,9 +43,6 @@ func storeRows(c, rows *declare.Call, src *endpoint.Source, t *tables.Type, valu
 	}
 	return tables.Latest(c, rows, t, value)
 }
-
-//go:noinline
-func noEventTime() watermark.Strategy[erased.Opaque] { return watermark.NoEventTime[erased.Opaque]() }
 
 // addSource begins the call of From, and adds its source.
 func addSource(j *stream.Job, id string, src *endpoint.Source, opts []stream.Option) (c *declare.Call, upserts declare.Stream) {

@@ -8,7 +8,7 @@
 //
 // [Strategy.Idle] and [Strategy.FollowWallClock] handle quiet splits, and [Strategy.Align] handles
 // sources of different speed. [Custom] takes your own [Generator]. [NoEventTime] excludes an input
-// from event time. The deprecated names belong to the engine.
+// from event time.
 //
 // A watermark t promises that no record at or before t follows. Each split has its own Generator,
 // so reading one split ahead of another makes no record late. The watermark of a source is the

@@ -6,15 +6,6 @@ import (
 	"strings"
 )
 
-// identity is splittime.Saved.Strategy. Snapshots store the text, so a change of it discards their watermarks,
-// except in the options that splittime.Saved.HoldsFor ignores.
-func (c *config) identity() string {
-	if c.assign == nil {
-		return c.describe()
-	}
-	return c.describe() + " timestamps(" + c.assignName + ")"
-}
-
 // declaredName returns the name of a function or method without its package and type. It returns "" for a function
 // literal, whose name changes with the code around it.
 //

@@ -3,6 +3,8 @@ package window
 import (
 	"fmt"
 	"time"
+
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // BatchTrigger returns a trigger that divides a window, usually the [Global] window, into batches. A batch ends with
@@ -51,6 +53,6 @@ func (t batchTrigger) Err() error {
 	if t.size <= 0 {
 		return fmt.Errorf("batch of %d records: the number must be positive", t.size)
 	}
-	_, err := positiveMillis("batch wait", t.maxWait)
+	_, err := windowkind.PositiveMillis("batch wait", t.maxWait)
 	return err
 }

@@ -1,7 +1,7 @@
 // Package window defines windows and the triggers that make them fire.
 //
 // A job creates an [Assigner] and passes it to a window operator of package stream. Each result
-// comes with the [Span] of its window, or with a [Firing]. The deprecated names belong to the engine.
+// comes with the [Span] of its window, or with a [Firing].
 //
 //   - [Tumbling], [Sliding] and [Cumulative] windows have fixed bounds, which [Offset] shifts.
 //   - [Days], [Weeks] and [Months] follow the calendar of a time zone.
@@ -13,8 +13,6 @@
 // intervals of milliseconds since the epoch: a record whose timestamp equals the end of a window
 // belongs to the next window.
 //
-// Overlapping windows share their contents. An assigner cuts time into slices at every window start
-// and end. Each window is therefore a whole number of slices, and a record belongs to exactly one
-// slice, however many windows cover it. The engine keeps one accumulator per slice and merges a
-// window's accumulators when the window fires. With a Trigger, each window has its own contents.
+// Overlapping windows share their contents, so a record is stored or added once, however many windows
+// cover it. With a Trigger, each window has its own contents.
 package window

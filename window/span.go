@@ -26,12 +26,6 @@ func (s Span) MaxTimestamp() int64 { return s.End - 1 }
 // Contains reports whether a record at ts falls into the span.
 func (s Span) Contains(ts int64) bool { return s.Start <= ts && ts < s.End }
 
-// Expiry returns the watermark at which the window stops accepting records and its state is
-// removed. This is MaxTimestamp plus the allowed lateness in milliseconds, capped at math.MaxInt64.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Span) Expiry(lateness int64) int64 { return expiry(s.End, lateness) }
-
 // String formats the span in UTC.
 func (s Span) String() string {
 	if s == Forever() {
@@ -39,11 +33,4 @@ func (s Span) String() string {
 	}
 	const layout = "2006-01-02T15:04:05.999Z"
 	return fmt.Sprintf("[%s,%s)", s.StartTime().Format(layout), s.EndTime().Format(layout))
-}
-
-func expiry(end, lateness int64) int64 {
-	if last := end - 1; last <= math.MaxInt64-lateness {
-		return last + lateness
-	}
-	return math.MaxInt64
 }

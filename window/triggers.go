@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // EventTimeTrigger returns the default trigger of event-time windows. It fires when the watermark
@@ -81,7 +83,7 @@ type earlyTrigger struct {
 
 func (t earlyTrigger) OnRecord(c *TriggerContext) (Action, error) {
 	switch {
-	case !t.processing && c.Time == noTimestamp:
+	case !t.processing && c.Time == windowkind.NoTimestamp:
 		return Continue, fmt.Errorf("%w: the trigger %s needs one", ErrNoTimestamp, t.Kind())
 	case c.reachedEnd(c.ProcessingTime):
 		return t.finish(c), nil
@@ -119,7 +121,7 @@ func (t earlyTrigger) plan(c *TriggerContext) {
 		from = max(c.Time, c.Watermark)
 	}
 	if from < NoTimer-step {
-		c.State = TriggerState{floorTo(from, step, 0) + step, 1}
+		c.State = TriggerState{windowkind.FloorTo(from, step, 0) + step, 1}
 	}
 }
 
@@ -151,7 +153,7 @@ func (t earlyTrigger) Kind() string {
 }
 
 func (t earlyTrigger) Err() error {
-	_, err := positiveMillis("trigger interval", t.interval)
+	_, err := windowkind.PositiveMillis("trigger interval", t.interval)
 	return err
 }
 
@@ -194,7 +196,7 @@ func (t purgingTrigger) Err() error {
 
 func domainName(processing bool) string {
 	if processing {
-		return processingText
+		return "processing-time"
 	}
 	return "event-time"
 }

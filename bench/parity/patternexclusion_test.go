@@ -11,7 +11,7 @@ import (
 )
 
 // exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
-// or Flink's output contradicts the pattern. docs/reference/flink.md has an example of each reason. The model
+// or Flink's output contradicts the pattern. docs/internals/flink.md has an example of each reason. The model
 // in internal/tests/operators checks these patterns too.
 func exclusion(p patterntest.Pattern) string {
 	return cmp.Or(excludedSteps(inlined(p.Steps)), excludedSequences(p), excludedLimits(p))
@@ -102,7 +102,7 @@ func actionsOf(input string) (actions []action) {
 
 const letters = "abcx"
 
-// defects holds the examples of docs/reference/flink.md, with the matches of both engines. The ids of the
+// defects holds the examples of docs/internals/flink.md, with the matches of both engines. The ids of the
 // records count from 1.
 var defects = func() []defect {
 	type s = patterntest.Step

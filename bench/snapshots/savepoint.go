@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -28,7 +29,7 @@ func writeSavepoint(ctx context.Context, dir string, keys int64) error {
 	blobs, f := file.New(dir), snapshot.File{Name: snapshot.Name("count", 0, 1)}
 	op := snapshot.Operator{
 		ID: "count", Kind: "process", Parallelism: 1, MaxParallelism: groups,
-		KeyFormat: &key, States: heap.Layout(reg.Fields()), Subtasks: []snapshot.Subtask{{File: f.Name}},
+		KeyFormat: &key, States: heap.Layout((*cell.Registry)(reg).Fields()), Subtasks: []snapshot.Subtask{{File: f.Name}},
 	}
 	err = blobs.Put(ctx, savepointName+"/"+f.Name, func(to io.Writer) (closed error) {
 		w := snapshot.NewFileWriter(to, snapshot.None)

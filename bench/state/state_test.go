@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/bench/internal/process"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -38,11 +39,11 @@ func newCounter(tb testing.TB) *counter {
 	cur := &entry.Cursor{}
 	declared := state.NewRegistry("count")
 	state.ValueIn[int64](declared, "count")
-	r := declared.Bind(cur)
+	r := (*state.Registry)((*cell.Registry)(declared).Bind(cur))
 	c.count = state.ValueIn[int64](r, "count")
 	pool := memory.NewPool(0)
 	s, err := heap.New[int64](heap.Options{
-		Operator: "count", Fields: r.Fields(), Cursor: cur, MaxParallelism: groups,
+		Operator: "count", Fields: (*cell.Registry)(r).Fields(), Cursor: cur, MaxParallelism: groups,
 		Range: keygroup.Range{First: 0, Last: groups - 1}, Pool: pool,
 	})
 	if err != nil {

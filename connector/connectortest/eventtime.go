@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/watermark"
 )
 
 // watermarkTracker computes a reader's watermark as the engine does.
 type watermarkTracker[T any] struct {
 	time   func(T) int64
-	splits *watermark.Splits[T]
+	splits *splittime.Tracker
 	// begun holds the watermark at the time each split was added. Records at or below it were
 	// already late, which is not the reader's fault.
 	begun map[string]int64
@@ -20,7 +22,8 @@ type watermarkTracker[T any] struct {
 
 func newWatermarkTracker[T any](at func(T) int64) *watermarkTracker[T] {
 	strategy := watermark.Monotonous(func(v T) time.Time { return time.UnixMilli(at(v)) })
-	return &watermarkTracker[T]{time: at, splits: watermark.NewSplits(strategy), begun: map[string]int64{}}
+	splits := splittime.NewTracker(*splittime.Of(splittime.Typed[T](strategy)))
+	return &watermarkTracker[T]{time: at, splits: splits, begun: map[string]int64{}}
 }
 
 func (t *watermarkTracker[T]) added(ids []string) {
@@ -44,7 +47,7 @@ func (t *watermarkTracker[T]) emitted(split string, out *connector.Output[T]) er
 		}
 	}
 	for vals := out.Vals; len(vals) > 0; {
-		n := t.splits.OnBatch(split, vals, times, 0).Taken
+		n := t.splits.OnBatch(split, erased.SliceOf(vals), times, 0).Taken
 		vals, times = vals[n:], times[n:]
 	}
 	t.splits.Advance()

@@ -5,5 +5,5 @@
 //   - inputtime: the watermark of an operator, from those of its channels.
 //   - splittime: the watermarks of splits.
 //   - timestamps: which connectors give no timestamps, and which need them.
-//   - windowkind: the description of a window.Assigner for the engine.
+//   - windowkind: the kinds of windows, and their bounds.
 package eventtime

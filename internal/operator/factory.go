@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -93,7 +94,7 @@ func (f *Factory) DeclareSide(tag string, records *erased.Type) error {
 func (f *Factory) CloseSides(reason string) { f.noMoreSides = reason }
 
 // Registry returns the declarations of a user function, or nil for a built-in operator.
-func (f *Factory) Registry() *state.Registry { return f.states.registry }
+func (f *Factory) Registry() *cell.Registry { return f.states.registry }
 
 // ReadTarget implements liveread.Factory.
 func (f *Factory) ReadTarget() *liveread.Target { return f.Reads }

@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/state"
 )
 
 // Keyed is the part that all operators with keyed state share. See the package comment.
@@ -87,7 +87,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	if k.states, err = k.declare(c, &k.Cursor); err != nil {
 		return err
 	}
-	if err := k.Registry.Err(); err != nil && k.states.registry == k.Registry {
+	if err := k.Registry.Err(); err != nil && k.states.registry == (*cell.Registry)(k.Registry) {
 		return err
 	}
 	k.eventTimers = slices.Contains(k.states.timers, entry.EventTime)
@@ -273,7 +273,7 @@ func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	if err := k.placeAtBarrier(b); err != nil {
 		return stage.Part{}, err
 	}
-	var raw []state.RawPart
+	var raw []cell.RawPart
 	if r := k.states.registry; r != nil {
 		raw = r.FreezeRaw()
 	}

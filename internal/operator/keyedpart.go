@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/state"
 )
 
 // keyedPart is the frozen state of a store. It implements stage.StoringPart and chooses the
@@ -19,13 +19,13 @@ type keyedPart struct {
 	states []snapshot.State
 	key    codec.Format
 	// raw is the state that a user function has encoded itself.
-	raw []state.RawPart
+	raw []cell.RawPart
 	// chain is nil unless checkpoints of state in memory are incremental.
 	chain *heap.Chain
 }
 
 // newKeyedPart freezes a store and adds raw state, which is frozen already.
-func newKeyedPart(s *store, key codec.Format, raw []state.RawPart) keyedPart {
+func newKeyedPart(s *store, key codec.Format, raw []cell.RawPart) keyedPart {
 	p := keyedPart{Frozen: s.Freeze(), states: slices.Clone(s.States()), key: key, raw: raw, chain: s.Chain()}
 	for _, r := range raw {
 		p.states = append(p.states, r.State)

@@ -74,7 +74,7 @@ func (s States) all() []*entry.Field {
 	if s.registry == nil {
 		return s.fields
 	}
-	return slices.Concat(s.fields, (*cell.Registry)(s.registry).ListFields())
+	return slices.Concat(s.fields, s.registry.ListFields())
 }
 
 // JSONMembers implements stage.RestoreNoter.
@@ -160,7 +160,7 @@ func (f *Factory) NewBroadcastStates(op *snapshot.Operator) []string {
 	if f.states.registry == nil {
 		return nil
 	}
-	names := (*cell.Registry)(f.states.registry).BroadcastNames()
+	names := f.states.registry.BroadcastNames()
 	if op == nil {
 		return names
 	}
@@ -171,8 +171,8 @@ func (f *Factory) NewBroadcastStates(op *snapshot.Operator) []string {
 }
 
 // RestoreNotes describes how the stored states of an operator would be converted to the states of r.
-func RestoreNotes(r *state.Registry, op *snapshot.Operator) []change.Note {
-	return (&Factory{states: RegistryStates(r)}).RestoreNotes(op)
+func RestoreNotes(r *cell.Registry, op *snapshot.Operator) []change.Note {
+	return (&Factory{states: RegistryStates((*state.Registry)(r))}).RestoreNotes(op)
 }
 
 // storedState returns a keyed state, or the formats of an operator state.

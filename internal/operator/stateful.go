@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
@@ -40,7 +41,7 @@ func (u *Unkeyed) Open(c *stage.Context) error {
 }
 
 func (u *Unkeyed) declare(c *stage.Context, cur *entry.Cursor) (States, error) {
-	u.Watermark, u.Registry = math.MinInt64, u.factory.declared.Bind(cur)
+	u.Watermark, u.Registry = math.MinInt64, (*state.Registry)((*cell.Registry)(u.factory.declared).Bind(cur))
 	if err := u.Base.Open(c); err != nil {
 		return States{}, err
 	}

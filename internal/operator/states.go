@@ -3,6 +3,7 @@ package operator
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -14,7 +15,7 @@ type States struct {
 	fields []*entry.Field
 	timers []entry.Domain
 	// registry is nil for a built-in operator.
-	registry *state.Registry
+	registry *cell.Registry
 	// BuiltIn is nil unless a built-in operator shares its registry with a function of the user. It then has the
 	// operator's own fields, to which alone its Evolution applies.
 	BuiltIn []*entry.Field
@@ -30,7 +31,8 @@ func FieldStates(fields []*entry.Field, timers ...entry.Domain) States {
 
 // RegistryStates describes a user function whose constructor has declared its state in r.
 func RegistryStates(r *state.Registry) States {
-	return States{fields: r.Fields(), timers: r.TimerDomains(), registry: r}
+	declared := (*cell.Registry)(r)
+	return States{fields: declared.Fields(), timers: declared.TimerDomains(), registry: declared}
 }
 
 // layout returns the fields of a store's entries: the states, then one for each timer domain.
@@ -55,5 +57,5 @@ func (s States) check(operator string, stored []snapshot.State) error {
 	if s.registry != nil {
 		return s.registry.Check(stored)
 	}
-	return state.CheckFields(operator, s.layout(), stored)
+	return cell.CheckFields(operator, s.layout(), stored)
 }

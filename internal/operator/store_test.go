@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -47,14 +48,14 @@ func TestStoreThatCannotBeRestoredIsClosed(t *testing.T) {
 			pool := memory.NewPool(0)
 			cur := &entry.Cursor{}
 			tier := &closingTier{fail: fail}
-			reg := state.NewRegistry("op").Bind(cur)
+			reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 			state.ValueIn[string](reg, "text")
 			key, err := heap.KeyFormat[int64]()
 			if err != nil {
 				t.Fatal(err)
 			}
 			c := &stage.Context{Operator: "op", Parallelism: 1, MaxParallelism: 4, Pool: pool, Restore: &stage.Restore{
-				KeyFormat: key, States: heap.Layout(reg.Fields()),
+				KeyFormat: key, States: heap.Layout((*cell.Registry)(reg).Fields()),
 				Keyed: func(_ keygroup.Range, _ snapshot.Loader) error { return fail() },
 			}}
 			c.Tier = func(o *heap.Options) error {

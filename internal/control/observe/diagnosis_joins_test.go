@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/window"
 )
@@ -180,7 +181,7 @@ func TestInputAheadNamesTheInputAndARemedy(t *testing.T) {
 
 func TestInputAheadLeavesOtherJobsHealthy(t *testing.T) {
 	windows := func(w window.Assigner) func(*joinGraph) {
-		return func(g *joinGraph) { g.paid.Windows = &graph.Windows{Assigner: w} }
+		return func(g *joinGraph) { g.paid.Windows = &graph.Windows{Assigner: windowkind.Assigner(w)} }
 	}
 	for _, tc := range []struct {
 		name   string

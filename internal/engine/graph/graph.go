@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/settings"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/window"
 )
 
 // Partition selects how records are distributed over the subtasks of the
@@ -148,7 +148,7 @@ type Node struct {
 
 // Windows describes the windows of an operator.
 type Windows struct {
-	Assigner window.Assigner
+	Assigner windowkind.Assigner
 	Lateness time.Duration
 	// Triggered is true if the windows may fire before their end.
 	Triggered bool

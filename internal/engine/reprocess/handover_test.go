@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
@@ -38,7 +39,7 @@ func TestMeasure(t *testing.T) {
 		idle  = `{"published": {"newest": 999, "watermark": 1500, "idle": true}}`
 		exact = "published up to 1970-01-01T00:00:02Z"
 	)
-	seconds := &graph.Windows{Assigner: window.Tumbling(time.Second)}
+	seconds := &graph.Windows{Assigner: windowkind.Assigner(window.Tumbling(time.Second))}
 	for name, tc := range map[string]struct {
 		windows        *graph.Windows
 		op, sink, want string

@@ -4,6 +4,7 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/window"
 )
@@ -20,7 +21,7 @@ const (
 
 // partialTable holds the partial aggregates of a writer in columns, in the order of their first records.
 type partialTable struct {
-	windows window.Assigner
+	windows windowkind.Assigner
 	init    func(acc erased.Ref)
 	// flat is true if the accumulator is a []byte.
 	flat bool

@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/acccodec"
-	"github.com/weirstream/weir/window"
 )
 
 // The writer of an AggregatingEdge adds the records of one key and window slice to a partial aggregate,
@@ -77,7 +77,7 @@ func HoldsPartials(b Batch) bool {
 type AggregatingEdge struct {
 	*HashEdge
 	partials *HashEdge
-	windows  window.Assigner
+	windows  windowkind.Assigner
 	// aggregator is the agg.Aggregator, for its optional methods.
 	aggregator any
 	init       func(acc erased.Ref)
@@ -89,7 +89,7 @@ type AggregatingEdge struct {
 // NewAggregatingEdge returns an edge in place of e, which has the types K and T. Acc is pointer-free or a []byte.
 //
 //go:noinline
-func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows window.Assigner, a agg.Aggregator[T, Acc, Out]) *AggregatingEdge {
+func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows windowkind.Assigner, a agg.Aggregator[T, Acc, Out]) *AggregatingEdge {
 	partials := &HashEdge{layout: partialLayout(e.layout.Keys, erased.Of[Partial[Acc]]()), scatter: scatter[K, Partial[Acc]]}
 	return &AggregatingEdge{
 		HashEdge: e, partials: partials, windows: windows, aggregator: a, findRows: findRows[K],
@@ -118,7 +118,7 @@ func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows wind
 // NewFlatAggregatingEdge is NewAggregatingEdge for an aggregator without types. Its accumulator is a []byte that begins empty.
 //
 //go:noinline
-func NewFlatAggregatingEdge[K comparable](e *HashEdge, windows window.Assigner, add func(acc, record erased.Ref) error) *AggregatingEdge {
+func NewFlatAggregatingEdge[K comparable](e *HashEdge, windows windowkind.Assigner, add func(acc, record erased.Ref) error) *AggregatingEdge {
 	partials := &HashEdge{layout: partialLayout(e.layout.Keys, erased.Of[Partial[[]byte]]()), scatter: scatter[K, Partial[[]byte]]}
 	return &AggregatingEdge{HashEdge: e, partials: partials, windows: windows, findRows: findRows[K], init: acccodec.Reset, add: addingUntyped(add)}
 }

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/window"
 )
 
@@ -59,7 +60,7 @@ func (c *tallyChannel) Push(e Element) {
 
 // aggregateKeys passes n records to a new writer, and does not flush it.
 func aggregateKeys(t *testing.T, a appender, c *tallyChannel, n int, key func(i int) float64) Writer {
-	edge := NewAggregatingEdge[float64, float64, []byte, int](NewHashEdge(func(v float64) float64 { return v }), window.Tumbling(time.Second), a)
+	edge := NewAggregatingEdge[float64, float64, []byte, int](NewHashEdge(func(v float64) float64 { return v }), windowkind.Assigner(window.Tumbling(time.Second)), a)
 	w, err := edge.NewWriter(graph.Hash, []Channel{c}, 0, 128)
 	vals := make([]float64, 100)
 	b := rowsOf(vals, make([]int64, 100))
@@ -128,7 +129,7 @@ func TestWriterSendsPartialsBeforeABatchThatItPassesOn(t *testing.T) {
 // While a producer believes that it has rejoined, the consumer's watermark must not exceed its own.
 func TestRejoinedProducerHoldsBackTheConsumer(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	combiner := watermark.NewCombiner(3)
+	combiner := splittime.NewCombiner(3)
 	resumed := 0
 	var channels [3]struct {
 		tallyChannel

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/window"
 )
 
 // This file derives from the job's graph what the snapshots of earlier releases lack. The rest of the restore reads
@@ -142,7 +142,7 @@ func newestBound(n *graph.Node, m snapshot.Index, seen map[*graph.Node]bool) int
 }
 
 // lastFired returns an upper bound of the event times of the windows that a watermark has fired.
-func lastFired(windows window.Assigner, watermark int64) int64 {
+func lastFired(windows windowkind.Assigner, watermark int64) int64 {
 	if slice, ok := windows.Slice(watermark + 1); ok {
 		return slice.Start - 1
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/reprocess"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
@@ -20,7 +21,7 @@ func TestUpgradeBoundsTheResultsOfASinkWithoutMeasurements(t *testing.T) {
 		{ID: "out", Kind: "sink", Subtasks: []snapshot.Subtask{{}}},
 	}})
 	seconds := window.Tumbling(time.Second)
-	for want, w := range map[int64]*graph.Windows{1999: {Assigner: seconds}, 7500: nil, 7999: {Assigner: seconds, Triggered: true}} {
+	for want, w := range map[int64]*graph.Windows{1999: {Assigner: windowkind.Assigner(seconds)}, 7500: nil, 7999: {Assigner: windowkind.Assigner(seconds), Triggered: true}} {
 		in := &graph.Node{ID: "in", Role: graph.Source}
 		op := &graph.Node{ID: "op", Role: graph.Operator, Windows: w, Inputs: []graph.Edge{{From: in}}}
 		sink := &graph.Node{ID: "out", Kind: "sink", Role: graph.Sink, Inputs: []graph.Edge{{From: op}}}

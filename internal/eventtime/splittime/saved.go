@@ -92,7 +92,7 @@ func CombineAhead(splits []Split) (all *Ahead) {
 
 // Save returns the event time of the splits after all records so far. It does not change the output.
 func (s *Tracker) Save() Saved {
-	saved := Saved{Strategy: s.strategy.Identity, Ahead: s.saveFinishedAhead()}
+	saved := Saved{Strategy: s.strategy.Identity(), Ahead: s.saveFinishedAhead()}
 	for _, sp := range s.splits.All() {
 		if t := s.save(sp); t.Watermark != None || t.Idle || t.Ahead != nil {
 			saved.Splits = append(saved.Splits, t)

@@ -9,7 +9,7 @@ func (s *Tracker) SaveQuiet(wall int64) Saved {
 	if s.QuietTimeout() == 0 {
 		return s.Save()
 	}
-	saved := Saved{Strategy: s.strategy.Identity, Ahead: s.saveFinishedAhead()}
+	saved := Saved{Strategy: s.strategy.Identity(), Ahead: s.saveFinishedAhead()}
 	for _, sp := range s.splits.All() {
 		t := s.save(sp)
 		t.QuietSince = wall

@@ -1,7 +1,26 @@
-// Package windowkind describes a window.Assigner to the engine.
+// Package windowkind is the engine's side of a window.Assigner: its kind, the bounds of its windows, and its stored text.
+//
+// Overlapping windows share their contents. An assigner cuts time into slices at every window start
+// and end. Each window is therefore a whole number of slices, and a record belongs to exactly one
+// slice, however many windows cover it.
 package windowkind
 
-import "reflect"
+import (
+	"math"
+	"reflect"
+)
+
+// Span is a window.Span. The type has no name of its own, so that either can be assigned to the other.
+type Span = struct{ Start, End int64 }
+
+// Expiry returns the watermark at which the window with the given end stops accepting records and its state is
+// removed. This is its last millisecond plus the allowed lateness, capped at math.MaxInt64.
+func Expiry(end, lateness int64) int64 {
+	if last := end - 1; last <= math.MaxInt64-lateness {
+		return last + lateness
+	}
+	return math.MaxInt64
+}
 
 // Kind is the way in which an assigner divides a stream.
 type Kind uint8
@@ -18,7 +37,7 @@ const (
 	Weeks
 )
 
-// Spec holds the parameters of an assigner that its public methods do not return.
+// Spec holds the parameters of an assigner that its other methods do not return.
 type Spec struct {
 	Kind Kind
 	// Processing is true if the windows follow the wall clock.

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"
 )
 
@@ -101,7 +102,7 @@ func (o *caller) restore(r *stage.Restore, add func(rows *stage.Rows, i int)) er
 		return nil
 	}
 	o.kit.EnterUserCode() // codecs, migrations and the key function
-	if err := o.kit.Registry.RestoreLists(r.Lists); err != nil {
+	if err := (*cell.Registry)(o.kit.Registry).RestoreLists(r.Lists); err != nil {
 		return err
 	}
 	rows := &stage.Rows{Layout: &stage.Layout{Records: o.spec.in.Type}, Vals: o.lists.records.get(), Times: o.lists.eventTimes.Get()}
@@ -206,7 +207,7 @@ func (o *caller) snapshot() (part stage.Part, err error) {
 		o.lists.add(r.(item))
 	}
 	o.kit.EnterUserCode() // the codec
-	part.Lists, err = o.kit.Registry.SnapshotLists()
+	part.Lists, err = (*cell.Registry)(o.kit.Registry).SnapshotLists()
 	o.kit.LeaveUserCode()
 	part.Watermark, part.Interrupted = o.StoredWatermark()
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -202,9 +203,9 @@ func upstreamKeys(in []graph.Edge) *stage.HashEdge {
 }
 
 // storedHashes implements graph.Calls.KeyHashes.
-func (s *spec) storedHashes(declared *state.Registry, lists []snapshot.ListState) ([]uint32, error) {
+func (s *spec) storedHashes(declared *cell.Registry, lists []snapshot.ListState) ([]uint32, error) {
 	r := declared.Bind(new(entry.Cursor))
-	records := s.declareLists(r).records
+	records := s.declareLists((*state.Registry)(r)).records
 	if err := r.RestoreLists(lists); err != nil {
 		return nil, err
 	}

@@ -105,18 +105,13 @@ func (c *Call) CheckStorable(input int, t *anycodec.Type) {
 // Storable is a type of records that an operator keeps in a structure of its own.
 type Storable struct {
 	*anycodec.Type
-	encoding func(*state.Registry, *entry.Field, []state.Option) entry.Encoding
-	options  []state.Option
+	options []state.Option
 }
 
 // StorableOf returns the description of T.
 //
 //go:noinline
-func StorableOf[T any]() Storable {
-	return Storable{Type: anycodec.TypeOf[T](), encoding: func(r *state.Registry, f *entry.Field, opts []state.Option) entry.Encoding {
-		return state.EncodedMapIn[T](r, f, opts...).Encoding
-	}}
-}
+func StorableOf[T any]() Storable { return Storable{Type: anycodec.TypeOf[T]()} }
 
 // Store returns s with the result of RecordOptions.
 func (c *Call) Store(s Storable) Storable {
@@ -129,5 +124,7 @@ func (s Storable) Options() []state.Option { return s.options }
 
 // In returns a function that declares a field with such records in r.
 func (s Storable) In(r *state.Registry) func(*entry.Field) entry.Encoding {
-	return func(f *entry.Field) entry.Encoding { return s.encoding(r, f, s.options) }
+	return func(f *entry.Field) entry.Encoding {
+		return cell.NewEncodedMap((*cell.Registry)(r), f, s.Type, cell.Collect(s.options))
+	}
 }

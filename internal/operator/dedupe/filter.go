@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"
 )
 
@@ -22,7 +23,7 @@ type filter struct {
 func (s *spec) newFilter(r *state.Registry) *filter {
 	d := &filter{ttl: s.ttl.Milliseconds()}
 	d.passed, d.timers = state.MapIn[int64, int64](r, "passed"), state.EventTimers(r)
-	r.Fields()[0].SetDetail("ttl "+s.ttl.String(), s.changedFrom)
+	(*cell.Registry)(r).Fields()[0].SetDetail("ttl "+s.ttl.String(), s.changedFrom)
 	return d
 }
 

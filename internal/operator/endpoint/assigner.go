@@ -14,9 +14,8 @@ import (
 
 // Assigner is the stage.Factory of stream.AssignEventTime.
 type Assigner struct {
-	Records *erased.Type
-	// Strategy is a strategy for the records; see watermark.Strategy.
-	Strategy watermark.Strategy[erased.Opaque]
+	Records  *erased.Type
+	Strategy *splittime.Strategy
 	// getsSourceTimes is the result of that function for the node.
 	getsSourceTimes bool
 }
@@ -31,10 +30,10 @@ func (a *Assigner) Describe(n *graph.Node) error {
 	if n.Parallelism == 0 && len(n.Inputs) == 1 && n.Inputs[0].Partition == graph.Forward {
 		n.Parallelism = n.Inputs[0].From.Parallelism
 	}
-	if a.Strategy.Alignment().Group != "" {
+	if a.Strategy.Alignment.Group != "" {
 		return errors.New("Align pauses splits, which only a source can do: remove it, or pass the strategy to stream.From") //nolint:staticcheck // Align is a name.
 	}
-	return a.Strategy.Err()
+	return a.Strategy.Err
 }
 
 // NewOperator implements stage.Factory.
@@ -55,7 +54,7 @@ const inputSplit = "input"
 // assignerOp applies a watermark strategy to the records of its input.
 type assignerOp struct {
 	operator.Base
-	strategy watermark.Strategy[erased.Opaque]
+	strategy *splittime.Strategy
 	stamper  stamper
 	// splits makes the watermarks. whole tracks the input as one split, for what applies to the subtask: its idle status,
 	// and the watermarks from a restore and from the wall clock.
@@ -125,7 +124,7 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 		return err
 	}
 	o.LeaveUserCode()
-	checkTimeUnit(o.Context, &o.stamper.strategy, times)
+	checkTimeUnit(o.Context, o.stamper.strategy, times)
 	if !o.strategy.Generates() {
 		return o.Main.Pass(vals, times, nil)
 	}
@@ -206,7 +205,7 @@ func (o *assignerOp) advanced() bool {
 // Watermark implements stage.TimeAssigner. An idle input makes the subtask idle, so that a source subtask without splits
 // holds nothing back here either.
 func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, idle bool) {
-	if !o.strategy.HasEventTime() {
+	if o.strategy.Excluded {
 		return watermark.End, false
 	}
 	c := o.Context
@@ -223,7 +222,7 @@ func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, 
 	releaseAhead(c, o.splits.Tracker, &o.clock, c.ScheduledRun && c.BacklogReceived())
 	wm = o.advance()
 	o.LeaveUserCode()
-	idleWithInput := inputIdle && o.strategy.WallClockLag() == 0
+	idleWithInput := inputIdle && o.strategy.WallLag == 0
 	o.idle = o.whole.Idle() || idleWithInput || passedOver
 	// A generator that follows a clock always has a watermark that waits.
 	awaitsDiscovery := o.discovery.withholds() && !o.splits.spareAdvanced

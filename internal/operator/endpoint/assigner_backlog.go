@@ -56,7 +56,7 @@ func (o *assignerOp) withholdWait(now time.Duration) {
 // time of the wait, because the backlog does not include the records that were written meanwhile.
 func (o *assignerOp) followClock() (idle bool) {
 	if o.awaitsBacklog() {
-		return o.strategy.WallClockLag() > 0 && o.whole.IsQuiet(inputSplit)
+		return o.strategy.WallLag > 0 && o.whole.IsQuiet(inputSplit)
 	}
 	wall := o.Context.Now() - o.wait.withheld.Milliseconds()
 	o.splits.FollowWallClock(wall)

@@ -50,7 +50,7 @@ func (o *assignerOp) latestRestorable() int64 {
 // longer hold, because a restore can distribute splits and keys differently even at the same parallelism.
 func (o *assignerOp) restore(from *stage.Restore) {
 	o.resumed, o.awaitsFirst = watermark.None, true
-	strategy := o.splits.Strategy().Identity
+	strategy := o.strategy.Identity()
 	var stored []splittime.Split
 	highest := watermark.None
 	for i := range from.Source.Subtasks {

@@ -138,7 +138,7 @@ func (s *inputSplits) restore(stored []splittime.Split) {
 // openSplits creates the trackers of the subtask.
 func (o *assignerOp) openSplits() {
 	o.splits = inputSplits{
-		Tracker: newTracker(o.strategy), known: map[string]*inputSplitState{}, unclaimed: map[string]splittime.Split{},
+		Tracker: splittime.NewTracker(*o.strategy), known: map[string]*inputSplitState{}, unclaimed: map[string]splittime.Split{},
 		reached: watermark.None,
 	}
 	o.discovery = newDiscoveryLimit()

@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/watermark"
@@ -19,9 +18,8 @@ import (
 // sourceOp drives a source's reader.
 type sourceOp struct {
 	operator.Base
-	factory *Source
-	// strategy takes the records as a []erased.Opaque with their address; see watermark.Strategy.
-	strategy watermark.Strategy[erased.Opaque]
+	factory  *Source
+	strategy *splittime.Strategy
 	splits   *splittime.Tracker
 	// reader is nil until it has been created.
 	reader         *reader
@@ -63,7 +61,7 @@ func (o *sourceOp) Join(c *stage.Context) {
 		o.strategy = o.strategy.TimestampsOnly()
 	}
 	o.load.begin(c, o.factory)
-	o.align.join(c, o.strategy.Alignment())
+	o.align.join(c, o.strategy.Alignment)
 	o.shared.join(c, o.strategy, o.factory.Bounded())
 }
 
@@ -77,7 +75,7 @@ func (o *sourceOp) Open(c *stage.Context) error {
 		limit = min(limit, c.PollLimit)
 	}
 	o.clock = newPollClock(c.WatermarkInterval)
-	o.splits = newTracker(o.strategy)
+	o.splits = splittime.NewTracker(*o.strategy)
 	o.restored.highest = watermark.None
 	o.announce = newAnnouncer(o)
 	o.host = newConnectorContext(c)
@@ -238,7 +236,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 		return st, o.finishSplits(), err
 	}
 	o.checkRestoredTime(o.reader.SplitID(), o.rest.Times)
-	checkTimeUnit(o.Context, &o.factory.strategy, o.rest.Times)
+	checkTimeUnit(o.Context, o.factory.strategy, o.rest.Times)
 	if wait := o.queue.redelivery; wait != nil {
 		wait.observe(o.rest.Times, o.splits.Watermark())
 	}
@@ -290,7 +288,7 @@ func (o *sourceOp) finishSplits() bool {
 }
 
 func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
-	if !o.strategy.HasEventTime() {
+	if o.strategy.Excluded {
 		return watermark.End, false
 	}
 	o.EnterUserCode() // the reader's CaughtUp and the watermark generators

@@ -8,13 +8,14 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/watermark"
 )
 
 // aligner is a source subtask's side of watermark alignment. It does nothing if the source is not
 // aligned.
 type aligner struct {
-	watermark.Alignment
+	splittime.Alignment
 	member alignment.Member
 	// limit is the alignment limit with which the splits were last compared.
 	limit int64
@@ -37,7 +38,7 @@ type aligner struct {
 	held, wasHeld bool
 }
 
-func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
+func (a *aligner) join(c *stage.Context, to splittime.Alignment) {
 	a.Alignment = to
 	a.own, a.holdsAt, a.reportedWatermark = watermark.None, watermark.None, watermark.None
 	if to.Group != "" && c.Alignment != nil {

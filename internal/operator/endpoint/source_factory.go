@@ -10,10 +10,10 @@ import (
 	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Source is the stage.SourceFactory of a connector.Source.
@@ -21,8 +21,7 @@ type Source struct {
 	splitSource
 	connector interface{ Bounded() bool }
 	records   *erased.Type
-	// strategy is a strategy for the records; see watermark.Strategy.
-	strategy  watermark.Strategy[erased.Opaque]
+	strategy  *splittime.Strategy
 	newReader func(c connector.ReaderContext, limit int) (*reader, error)
 	// emitsRows is true for the result of NewRowSource.
 	emitsRows bool
@@ -56,11 +55,10 @@ type output interface {
 	FinishedSplits() []string
 }
 
-// NewSource returns the factory of a source. strategy is for records of the type T. It lacks that type, because
-// naming a Strategy compiles all its methods.
+// NewSource returns the factory of a source. strategy is for records of the type T.
 //
 //go:noinline
-func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy watermark.Strategy[erased.Opaque]) *Source {
+func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy *splittime.Strategy) *Source {
 	records := erased.Of[T]()
 	return &Source{
 		splitSource: &enumeration[S, E]{src}, connector: src, records: records,
@@ -82,7 +80,7 @@ func (s *Source) Describe(n *graph.Node) error {
 	n.Decimals = s.decimals()
 	describeStrategy(n, s.strategy, s.Bounded())
 	n.Options["bounded"] = fmt.Sprint(s.Bounded())
-	return s.strategy.Err()
+	return s.strategy.Err
 }
 
 // ReplaysRows reports whether the readers describe their upserts with a jobcontext.RowBatch. It goes by the codec of the

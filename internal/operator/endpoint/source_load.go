@@ -106,7 +106,7 @@ func (o *sourceOp) BacklogRead() bool {
 	if o.Context.ScheduledRun && o.announce.awaitsBacklogEnd() {
 		return false
 	}
-	movesTime := o.strategy.HasEventTime() && (o.strategy.Generates() || o.shared.wait == frontier.ForInput)
+	movesTime := !o.strategy.Excluded && (o.strategy.Generates() || o.shared.wait == frontier.ForInput)
 	return !o.Context.ScheduledRun || !movesTime || o.timeCaughtUp
 }
 

@@ -6,8 +6,6 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
-	"github.com/weirstream/weir/internal/eventtime/splittime"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -21,22 +19,21 @@ func (s *Source) NewEnumerator(c stage.EnumeratorContext, restored []byte) (stag
 }
 
 func (s *Source) order(job jobcontext.ForEnumerator) frontier.Order {
-	strategy := newTracker(s.strategy).Strategy()
-	o := frontier.Order{Records: s.records.Reflect, Strategy: strategy.Identity}
+	o := frontier.Order{Records: s.records.Reflect, Strategy: s.strategy.Identity()}
 	if job.DiscardLabel != "" {
 		o.Strategy += " " + job.DiscardLabel
 	}
 	if job.FeedsEventTime {
-		o.First = func(records any, times []int64) int64 { return s.firstWatermark(strategy, records, times) }
+		o.First = func(records any, times []int64) int64 { return s.firstWatermark(records, times) }
 	}
 	return o
 }
 
 // firstWatermark implements frontier.Order.First.
-func (s *Source) firstWatermark(strategy splittime.Strategy, records any, times []int64) int64 {
+func (s *Source) firstWatermark(records any, times []int64) int64 {
 	vals := *s.records.SliceVariable(records)
-	s.strategy.AssignAll(erased.Values[erased.Opaque](vals), times)
-	return strategy.First(vals, times, time.Now().UnixMilli())
+	s.strategy.AssignAll(vals, times)
+	return s.strategy.First(vals, times, time.Now().UnixMilli())
 }
 
 // orderingContext replaces the context of an enumerator.

@@ -41,7 +41,7 @@ type restoredTime struct {
 
 // loadTimes reads the event time of the restored snapshot.
 func (o *sourceOp) loadTimes(from *stage.Restore) {
-	r, strategy := &o.restored, o.splits.Strategy().Identity
+	r, strategy := &o.restored, o.strategy.Identity()
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
 	r.resumed = map[string]int64{}
 	finished := make([]*splittime.Finished, len(from.Source.Subtasks))

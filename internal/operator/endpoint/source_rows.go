@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Row is the record of the source of table.From: an upsert with its origin.
@@ -21,7 +21,7 @@ type Row[K comparable, V any] struct {
 //
 //go:noinline
 func NewRowSource[K comparable, V any, S connector.Split, E any](
-	src connector.Source[connector.Upsert[K, V], S, E], strategy watermark.Strategy[erased.Opaque],
+	src connector.Source[connector.Upsert[K, V], S, E], strategy *splittime.Strategy,
 ) *Source {
 	s := NewSource(src, strategy)
 	s.emitRows(erased.Of[Row[K, V]](), func(upserts erased.Slice, times []int64, batch *jobcontext.RowBatch, reused erased.Slice) erased.Slice {

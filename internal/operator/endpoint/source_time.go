@@ -6,7 +6,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -35,10 +34,10 @@ type sharedTime struct {
 	withoutSplits
 }
 
-func (s *sharedTime) join(c *stage.Context, strategy watermark.Strategy[erased.Opaque], bounded bool) {
+func (s *sharedTime) join(c *stage.Context, strategy *splittime.Strategy, bounded bool) {
 	*s = sharedTime{
-		ctx: c, generates: strategy.Generates(), mayIdle: strategy.IdleTimeout() > 0, bounded: bounded,
-		wallLag: time.Duration(strategy.WallClockLag()) * time.Millisecond,
+		ctx: c, generates: strategy.Generates(), mayIdle: strategy.Idle > 0, bounded: bounded,
+		wallLag: time.Duration(strategy.WallLag) * time.Millisecond,
 		emitted: watermark.None, reached: watermark.None,
 	}
 	s.floor = watermark.None

@@ -5,9 +5,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -15,7 +14,7 @@ import (
 type stamper struct {
 	op *operator.Base
 	// strategy is that of the job, also in batch mode.
-	strategy watermark.Strategy[erased.Opaque]
+	strategy *splittime.Strategy
 	// source receives the former times of each batch. It is nil if they are not the timestamps of the source.
 	source *sourceTimes
 }
@@ -23,7 +22,7 @@ type stamper struct {
 // stamp replaces the times of b. If the operator diverts, stamp removes the diverted records from b, and appends the
 // former index of each other record to kept.
 func (s *stamper) stamp(b *stage.Rows, kept []int) ([]int, error) {
-	if s.source != nil && s.strategy.AssignsTimestamps() && s.strategy.Generates() {
+	if s.source != nil && s.strategy.Assign != nil && s.strategy.Generates() {
 		s.source.keep(b.Times)
 	}
 	if s.op.Context.Diverts() {
@@ -35,13 +34,13 @@ func (s *stamper) stamp(b *stage.Rows, kept []int) ([]int, error) {
 			s.findPanic(b)
 		}
 	}()
-	s.strategy.AssignAll(erased.Values[erased.Opaque](b.Vals), b.Times)
+	s.strategy.AssignAll(b.Vals, b.Times)
 	assigned = true
 	return kept, nil
 }
 
 func (s *stamper) stampOne(b *stage.Rows, i int) {
-	s.strategy.AssignAll(erased.Values[erased.Opaque](b.Layout.Records.Sub(b.Vals, i, i+1)), b.Times[i:i+1])
+	s.strategy.AssignAll(b.Layout.Records.Sub(b.Vals, i, i+1), b.Times[i:i+1])
 }
 
 // findPanic runs while the timestamp function panics. It calls the function again, record by record,

@@ -8,7 +8,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/watermark"
 )
@@ -16,18 +15,17 @@ import (
 // This file has what sources and assigners both do with a watermark strategy.
 
 // describeStrategy enters a strategy into its node. bounded is true if the input of the node ends.
-func describeStrategy(n *graph.Node, s watermark.Strategy[erased.Opaque], bounded bool) {
-	n.AssignsTimestamps, n.OutOfOrderness = s.AssignsTimestamps(), s.OutOfOrderness()
-	tracked := newTracker(s).Strategy()
-	n.StrategyID = tracked.Identity
-	if tracked.LimitsAhead {
-		n.MaxAhead = &tracked.MaxAhead
+func describeStrategy(n *graph.Node, s *splittime.Strategy, bounded bool) {
+	n.AssignsTimestamps, n.OutOfOrderness = s.Assign != nil, s.OutOfOrderness
+	n.StrategyID = s.Identity()
+	if s.LimitsAhead {
+		n.MaxAhead = new(s.MaxAhead)
 	}
-	n.AlignGroup = s.Alignment().Group
-	n.AlignDrift = time.Duration(s.Alignment().Drift) * time.Millisecond
+	n.AlignGroup = s.Alignment.Group
+	n.AlignDrift = time.Duration(s.Alignment.Drift) * time.Millisecond
 	n.Options = map[string]string{"watermarks": s.String()}
 	switch {
-	case !s.HasEventTime():
+	case s.Excluded:
 		n.EventTime = graph.NoEventTime
 	case s.Generates():
 		n.EventTime = graph.MakesWatermarks
@@ -36,10 +34,6 @@ func describeStrategy(n *graph.Node, s watermark.Strategy[erased.Opaque], bounde
 	default:
 		n.EventTime = graph.HoldsForever
 	}
-}
-
-func newTracker(s watermark.Strategy[erased.Opaque]) *splittime.Tracker {
-	return (*splittime.Tracker)(watermark.NewSplits(s))
 }
 
 // publishSlowest stores the slowest split in the metrics, for the warning about event time that stands still.

@@ -6,8 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 )
 
 // A number has a wrong unit if it means a time between 2000 and tomorrow only in that unit. For example, 1,800,000,000 is
@@ -37,13 +36,13 @@ func wrongUnit(at int64, now func() int64) (unit, conversion string) {
 
 // checkTimeUnit warns of timestamps that seem to have another unit than milliseconds, and counts them for the status.
 // It reads only the first time of a batch unless that one is wrong, so that correct input costs nothing per record.
-func checkTimeUnit(c *stage.Context, s *watermark.Strategy[erased.Opaque], times []int64) {
+func checkTimeUnit(c *stage.Context, s *splittime.Strategy, times []int64) {
 	if len(times) == 0 {
 		return
 	}
 	unit, conversion := wrongUnit(times[0], c.Now)
 	// Without either, the times are those that the source happens to have, and the job may not use them.
-	if unit == "" || !s.AssignsTimestamps() && !s.Generates() {
+	if unit == "" || s.Assign == nil && !s.Generates() {
 		return
 	}
 	var wrong int64

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -95,7 +96,7 @@ func Process(c *declare.Call, out *erased.Type, given bool, construct func(*stat
 }
 
 // check returns an error if a function's hooks or states do not suit its node.
-func (s *spec) check(h Hooks, r *state.Registry) error {
+func (s *spec) check(h Hooks, r *cell.Registry) error {
 	if v := reflect.ValueOf(h.Function); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return errors.New("its constructor returns nil")
 	}
@@ -104,7 +105,8 @@ func (s *spec) check(h Hooks, r *state.Registry) error {
 	if timers && h.OnTimer == nil && h.Err == nil {
 		errs = append(errs, fmt.Errorf("timers are declared, but %T has no method OnTimer(*stream.Ctx, time.Time) error", h.Function))
 	}
-	if !s.keyed && (timers || len(r.Fields()) > 0 || len(r.RawStates()) > 0) {
+	keyedState := len(r.Fields()) > 0 || len(r.RawStates()) > 0
+	if !s.keyed && (timers || keyedState) {
 		errs = append(errs, errors.New("keyed state or timers are declared on a stream without keys: apply KeyBy first, or use operator state"))
 	}
 	if !s.broadcast && r.HasBroadcast() {
@@ -136,13 +138,13 @@ func (f *function) declare(op *operator.Unkeyed) (operator.States, error) {
 	states, err := operator.RegistryStates(r), r.Err()
 	switch {
 	case op.Context == nil:
-		err = f.spec.check(f.Hooks, r)
+		err = f.spec.check(f.Hooks, (*cell.Registry)(r))
 	case err != nil:
 		f.Close = nil // The function is not the one that the job has declared, so no hook runs.
 	case f.Err != nil:
 		err = op.Fail(f.Err)
 	case op.Context.Restore != nil:
-		err = r.RestoreLists(op.Context.Restore.Lists)
+		err = (*cell.Registry)(r).RestoreLists(op.Context.Restore.Lists)
 	}
 	return states, err
 }
@@ -150,11 +152,11 @@ func (f *function) declare(op *operator.Unkeyed) (operator.States, error) {
 // initialize calls the hooks Initialize and Open. All state must have been restored.
 func (f *function) initialize() error {
 	if f.Initialize != nil {
-		f.op.Registry.AllowBroadcast(true)
+		(*cell.Registry)(f.op.Registry).AllowBroadcast(true)
 		if err := f.Initialize(f.op.Context); err != nil {
 			return f.op.Fail(err)
 		}
-		f.op.Registry.AllowBroadcast(false)
+		(*cell.Registry)(f.op.Registry).AllowBroadcast(false)
 	}
 	if f.Open != nil {
 		if err := f.Open(f.op.Context); err != nil {
@@ -170,7 +172,7 @@ func (f *function) receiveBroadcast(rows *stage.Rows) error {
 	op, call := f.op, f.Call
 	op.CountIn(rows.Len())
 	op.EnterUserCode()
-	op.Registry.AllowBroadcast(true)
+	(*cell.Registry)(op.Registry).AllowBroadcast(true)
 	call.mayVisit = call.keyed != nil
 	for i, ts := range rows.Times {
 		call.clearKey()
@@ -183,7 +185,7 @@ func (f *function) receiveBroadcast(rows *stage.Rows) error {
 		}
 	}
 	call.mayVisit = false
-	op.Registry.AllowBroadcast(false)
+	(*cell.Registry)(op.Registry).AllowBroadcast(false)
 	op.LeaveUserCode()
 	return op.Main.Err()
 }
@@ -198,7 +200,7 @@ func (f *function) prepareSnapshot() error {
 // snapshotLists encodes the operator state, which runs the user's codecs.
 func (f *function) snapshotLists() ([]snapshot.ListState, error) {
 	f.op.EnterUserCode()
-	lists, err := f.op.Registry.SnapshotLists()
+	lists, err := (*cell.Registry)(f.op.Registry).SnapshotLists()
 	f.op.LeaveUserCode()
 	return lists, err
 }

@@ -24,7 +24,7 @@ func (w *Window) Declare(op *operator.Keyed, timers []entry.Domain, construct fu
 	w.f.spec.construct = func(r *state.Registry) Instance {
 		instance := construct()
 		instance.Call.keyed = op
-		if len(r.TimerDomains()) > 0 || instance.OnTimer != nil {
+		if len((*cell.Registry)(r).TimerDomains()) > 0 || instance.OnTimer != nil {
 			instance.Err = errors.Join(instance.Err, errWindowTimers)
 		}
 		for _, domain := range timers {

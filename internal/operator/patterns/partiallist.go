@@ -24,7 +24,7 @@ type partialList struct {
 // declare declares the list, adds it to a bundle and returns its field.
 func (l *partialList) declare(r *state.Registry, b *cell.Bundle) *entry.Field {
 	l.separate = state.ListIn[matcher.Partial](r, partialMatchesState)
-	fields := r.Fields()
+	fields := (*cell.Registry)(r).Fields()
 	field := fields[len(fields)-1]
 	l.part = b.AddList(field)
 	l.layout, _ = fixed.Of(reflect.TypeFor[matcher.Partial]()) // Only a type with pointers has no layout.

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -69,7 +70,7 @@ func (o *runningOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.defers = true
 	if o.Context != nil {
 		// The states depend on the run, so they are not compared with those that the job has declared.
-		r = state.NewRegistry(o.Context.Operator).Bind(&o.Cursor)
+		r = (*state.Registry)(cell.NewRegistry(o.Context.Operator).Bind(&o.Cursor))
 		o.defers = defers(o.Context)
 		if o.Context.Batch {
 			o.ttl = nil // A key that expired would lose a result that has not been emitted.

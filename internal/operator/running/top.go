@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
@@ -37,7 +38,7 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 	return add(c, erased.Of[Out](), operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
 		r := &ranking[T]{n: n, compare: compare, list: state.ListIn[T](e.registry, "ranking", e.options...)}
 		r.ties = newTies()
-		storeRankingLength(e.registry.Fields()[0], n)
+		storeRankingLength((*cell.Registry)(e.registry).Fields()[0], n)
 		out := stage.OutOf[Out](e.out)
 		return fold{
 			add: func(v erased.Ref) (bool, error) {

@@ -89,7 +89,7 @@ type openGroup struct {
 func (o *aggregateOp) bind(k *keyed) {
 	o.k, o.run = k, rand.Int64()|1
 	o.rows = newRowMap(k.Registry, "rows", o.In.Type, o.Members.collections, o.stored)
-	k.Registry.Fields()[0].SetDetail(o.kind, func(stored string) ([]notes.Note, error) {
+	(*cell.Registry)(k.Registry).Fields()[0].SetDetail(o.kind, func(stored string) ([]notes.Note, error) {
 		return []notes.Note{notes.Info.Notef("the aggregate changes from %s to %s, so all groups are computed again", stored, o.kind)}, nil
 	})
 	o.head, o.total = state.ValueIn[groupHead](k.Registry, "head"), state.ValueIn[[]byte](k.Registry, "total", cell.Packed[state.Option](cell.Compact))
@@ -119,7 +119,7 @@ func (o *aggregateOp) start() error {
 		o.k.owesRows, o.k.deferring = true, true
 	}
 	a := o.Aggregator
-	o.folder = &folder{agg: a, rows: o.rows, order: o.k.Registry.Fields()[0].Collection.Order, acc: a.Acc.NewPadded(), other: a.Acc.NewPadded()}
+	o.folder = &folder{agg: a, rows: o.rows, order: (*cell.Registry)(o.k.Registry).Fields()[0].Collection.Order, acc: a.Acc.NewPadded(), other: a.Acc.NewPadded()}
 	o.retractable, o.tree = a.retractable, foldtree.Updater{Rows: o.folder, Nodes: &o.partials}
 	return nil
 }

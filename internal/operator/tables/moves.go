@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -185,7 +186,7 @@ var errIncompleteMove = errors.New("a barrier has overtaken an answer of the joi
 func (o *resultsOp) PrepareSnapshot(b *stage.Barrier) error { return requireAligned(&o.Base, b) }
 
 func (o *resultsOp) Snapshot(*stage.Barrier) (stage.Part, error) {
-	lists, err := o.Registry.SnapshotLists()
+	lists, err := (*cell.Registry)(o.Registry).SnapshotLists()
 	if err == nil && o.moves.n > 0 {
 		err = errIncompleteMove
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/tableinputs"
 	"github.com/weirstream/weir/state"
 )
@@ -153,7 +154,7 @@ func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		k.snapshot()
 	}
 	k.Context.Table.Stored.Pending = k.deferring && k.repeatRow != nil
-	lists, err := k.Registry.SnapshotLists()
+	lists, err := (*cell.Registry)(k.Registry).SnapshotLists()
 	if err != nil {
 		return stage.Part{}, k.Fail(err)
 	}

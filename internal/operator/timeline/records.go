@@ -37,7 +37,7 @@ func (at location) cacheSlot() uint32 {
 	return (uint32(at.block) ^ at.extent) * 0x9e3779b1 >> (32 - cacheBits)
 }
 
-// Declare declares a timeline whose handles are bound to cur. declare is state.EncodedMapIn with the
+// Declare declares a timeline whose handles are bound to cur. declare is cell.NewEncodedMap with the
 // options of a map state, without a TTL.
 func Declare(cur *entry.Cursor, c Config, declare func(*entry.Field) entry.Encoding) *Records {
 	l := newTimeline(cur, c)

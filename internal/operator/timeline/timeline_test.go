@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
@@ -39,9 +41,9 @@ func newRig(t testing.TB, note NoteKind) *rig {
 	})
 	registry := state.NewRegistry("join")
 	r.Records = Declare(&r.cur, Config{Name: "records", Note: note, NoteName: "Note"}, func(f *entry.Field) entry.Encoding {
-		return state.EncodedMapIn[string](registry, f).Encoding
+		return cell.NewEncodedMap((*cell.Registry)(registry), f, anycodec.TypeOf[string](), cell.Options{})
 	})
-	if _, err := entry.Plan(8, registry.Fields()); err != nil || registry.Err() != nil {
+	if _, err := entry.Plan(8, (*cell.Registry)(registry).Fields()); err != nil || registry.Err() != nil {
 		t.Fatal(err, registry.Err())
 	}
 	return r

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -42,7 +43,7 @@ type aggregator struct {
 	skipped func(acc erased.Ref) int64
 	// emit emits the result of an accumulator, if it has one.
 	emit func(to *stage.Emitter, key erased.Ref, w window.Span, acc erased.Ref, at int64)
-	// migrate is state.Accumulator.
+	// migrate is cell.AccumulatorConversion.
 	migrate func(stored codec.Format, same bool) (int, entry.Conversion, error)
 
 	// These are the record loops of the two operators.
@@ -56,7 +57,7 @@ type aggregator struct {
 // Aggregate implements stream.Aggregate, for which construct is nil, and stream.ProcessWindow, for which emit is.
 //
 //go:noinline
-func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.Assigner, a agg.Aggregator[In, Acc, Mid],
+func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w windowkind.Assigner, a agg.Aggregator[In, Acc, Mid],
 	emit func(K, window.Span, Mid) Out, construct constructor) declare.Stream {
 	s := newSpec(c, w)
 	s.construct = construct
@@ -66,7 +67,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 	if a != nil {
 		declare.CheckAdd(c, a)
 	}
-	c.Check(state.CheckMigrations[Acc](g.migrations...))
+	c.Check(cell.Collect(g.migrations).CheckMigrations(g.acc))
 	setFunctions(g, w, a, emit)
 	c.Check(g.encodeIfNeeded(anycodec.TypeOf[Acc]()))
 	if g.coder != nil {
@@ -78,7 +79,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 // setFunctions sets the fields of g that depend on the aggregator.
 //
 //go:noinline
-func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w window.Assigner, a agg.Aggregator[In, Acc, Mid], emit func(K, window.Span, Mid) Out) {
+func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w windowkind.Assigner, a agg.Aggregator[In, Acc, Mid], emit func(K, window.Span, Mid) Out) {
 	g.given = a
 	g.init = func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) }
 	g.add = func(acc, v erased.Ref) error { return a.Add(erased.As[Acc](acc), *erased.As[In](v)) }
@@ -96,7 +97,8 @@ func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w window.A
 		}
 	}
 	g.migrate = func(stored codec.Format, same bool) (int, entry.Conversion, error) {
-		return state.Accumulator(stored, same, func(acc *Acc) { a.Init(acc) }, g.migrations...)
+		fresh := func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) }
+		return cell.AccumulatorConversion(anycodec.TypeOf[Acc](), stored, same, fresh, cell.Collect(g.migrations))
 	}
 	g.paneLoop = func(o *paneOp, rows *stage.Rows) error { return addToPanes(o, a, rows) }
 	g.tableLoop = func(o *paneOp, t *windowTable, rows *stage.Rows) error { return addToTable(o, t, a, rows) }

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -13,7 +14,7 @@ import (
 // Apply implements stream.Apply.
 //
 //go:noinline
-func Apply[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, []In, func(Out)) error) declare.Stream {
+func Apply[K comparable, In, Out any](c *declare.Call, w windowkind.Assigner, f func(K, window.Span, []In, func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
 		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
@@ -30,7 +31,7 @@ func Apply[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func
 // ApplySeq implements stream.ApplySeq.
 //
 //go:noinline
-func ApplySeq[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, iter.Seq[In], func(Out)) error) declare.Stream {
+func ApplySeq[K comparable, In, Out any](c *declare.Call, w windowkind.Assigner, f func(K, window.Span, iter.Seq[In], func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
 		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
@@ -44,7 +45,7 @@ func ApplySeq[K comparable, In, Out any](c *declare.Call, w window.Assigner, f f
 // CoGroup implements stream.CoGroup.
 //
 //go:noinline
-func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, []A, []B, func(Out)) error) declare.Stream {
+func CoGroup[K comparable, A, B, Out any](c *declare.Call, w windowkind.Assigner, f func(K, window.Span, []A, []B, func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
 		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
@@ -65,7 +66,7 @@ func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f 
 // CoGroupSeq implements stream.CoGroupSeq.
 //
 //go:noinline
-func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, iter.Seq[A], iter.Seq[B], func(Out)) error) declare.Stream {
+func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w windowkind.Assigner, f func(K, window.Span, iter.Seq[A], iter.Seq[B], func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
 		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
@@ -79,7 +80,7 @@ func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner,
 // Join implements stream.WindowJoin.
 //
 //go:noinline
-func Join[A, B, Out any](c *declare.Call, w window.Assigner, join func(A, B) Out) declare.Stream {
+func Join[A, B, Out any](c *declare.Call, w windowkind.Assigner, join func(A, B) Out) declare.Stream {
 	return addRecords(c, w, join != nil, erased.Of[Out](), func(r *records) func() error {
 		out := stage.OutOf[Out](r.op.results)
 		pair := func(a, b erased.Ref) error {

@@ -49,11 +49,11 @@ func (b *base) beginStates(r *state.Registry) {
 // domains of their timers.
 func (b *base) finishStates(r *state.Registry, windows *entry.Field, timers ...entry.Domain) (operator.States, error) {
 	if b.spec.construct == nil || !b.spec.call.Valid() {
-		return operator.FieldStates(append([]*entry.Field{windows}, r.Fields()...), timers...), nil
+		return operator.FieldStates(append([]*entry.Field{windows}, (*cell.Registry)(r).Fields()...), timers...), nil
 	}
 	// The restore of a function's state checks the snapshot against the registry, so that must have all states.
 	(*cell.Registry)(r).Declare(windows, cell.Options{}, func() error { return nil })
-	builtIn := r.Fields()
+	builtIn := (*cell.Registry)(r).Fields()
 	b.function = new(function.Window)
 	err := b.function.Declare(&b.Keyed, timers, func() function.Instance { return b.spec.construct(b) })
 	states := operator.RegistryStates(r)

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/windows/general"
@@ -27,7 +28,7 @@ type records struct {
 
 // addRecords adds an operator that stores the records of its inputs, which have these types. newFire returns
 // the function that handles a window in one subtask. given is false if the user's function is nil.
-func addRecords(c *declare.Call, w window.Assigner, given bool, out *erased.Type, newFire func(*records) func() error, types ...declare.Storable) declare.Stream {
+func addRecords(c *declare.Call, w windowkind.Assigner, given bool, out *erased.Type, newFire func(*records) func() error, types ...declare.Storable) declare.Stream {
 	s := newSpec(c, w)
 	c.Require(given, "the function")
 	return s.addRecords(out, newFire, types...)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/general"
@@ -22,7 +23,7 @@ import (
 type paneOp struct {
 	base
 	drops    drops
-	windows  window.Assigner
+	windows  windowkind.Assigner
 	lateness int64 // in milliseconds
 	expired  general.Expiry
 	panes    *pane.Store
@@ -213,7 +214,7 @@ func (o *paneOp) locate(start int64) {
 		first, _ := o.windows.FirstEnd(start)
 		o.firstDue = first - 1
 	}
-	o.expiry = window.Span{End: end}.Expiry(o.lateness)
+	o.expiry = windowkind.Expiry(end, o.lateness)
 	if end-1 <= o.expired.Closed {
 		o.expiry = math.MinInt64
 	}
@@ -257,10 +258,10 @@ func (o *paneOp) due(start int64) (at int64, ok bool) {
 // refire emits the updated results of those windows of a late record that have already fired.
 func (o *paneOp) refire(key erased.Ref, ts int64) error {
 	for w := range o.windows.Windows(ts) {
-		if w.MaxTimestamp() > o.Watermark {
+		if window.Span(w).MaxTimestamp() > o.Watermark {
 			break
 		}
-		if w.MaxTimestamp() > o.expired.ClosedAt(o.Watermark) {
+		if window.Span(w).MaxTimestamp() > o.expired.ClosedAt(o.Watermark) {
 			if err := o.emitWindow(key, w, window.Late); err != nil {
 				return err
 			}

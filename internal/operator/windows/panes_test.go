@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -57,11 +58,11 @@ func result(key int64, w window.Span, n int64) string {
 
 // record adds a record and returns the results that fire immediately.
 func (m *windowModel) record(key, ts int64) (out []string) {
-	start, ok := m.w.SliceStart(ts)
+	start, ok := windowkind.Assigner(m.w).SliceStart(ts)
 	if !ok {
 		return nil
 	}
-	if m.w.Late(ts, m.wm, m.effectiveLateness()) {
+	if windowkind.Assigner(m.w).Late(ts, m.wm, m.effectiveLateness()) {
 		m.late++
 		return nil
 	}
@@ -70,7 +71,7 @@ func (m *windowModel) record(key, ts int64) (out []string) {
 	}
 	m.slices[key][start]++
 	for w := range m.w.Windows(ts) {
-		if w.MaxTimestamp() <= m.wm && w.Expiry(m.effectiveLateness()) > m.wm {
+		if w.MaxTimestamp() <= m.wm && windowkind.Expiry(w.End, m.effectiveLateness()) > m.wm {
 			out = append(out, result(key, w, m.of(key, w)))
 		}
 	}
@@ -96,7 +97,7 @@ func (m *windowModel) advance(wm int64) (out []string) {
 
 func (m *windowModel) expire() {
 	for _, sl := range m.slices {
-		maps.DeleteFunc(sl, func(start, _ int64) bool { return m.w.Late(start, m.wm, m.lateness) })
+		maps.DeleteFunc(sl, func(start, _ int64) bool { return windowkind.Assigner(m.w).Late(start, m.wm, m.lateness) })
 	}
 }
 
@@ -118,7 +119,7 @@ func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assi
 	r.t.Helper()
 	source := declare.Begin("in", "source", nil, declare.SourceInput(new(declare.Job), erased.Of[int64]())).Add()
 	c := declare.Begin("op", "aggregate", []declare.Option{{Name: "AllowedLateness", Value: lateness}}, declare.KeyBy(source, keyOf))
-	Aggregate(c, w, a, result, nil)
+	Aggregate(c, windowkind.Assigner(w), a, result, nil)
 	r.ops = nil
 	for sub := range parallelism {
 		op := c.Factory.NewOperator().(*paneOp)

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -22,13 +23,13 @@ type constructor func(*base) function.Instance
 // recordSelector is AllRecords. Process reaches the code for records only through this interface, so that a job with
 // an aggregator does not compile that code.
 type recordSelector[Result any] interface {
-	process(c *declare.Call, w window.Assigner, out *erased.Type, construct Constructor[Result]) declare.Stream
+	process(c *declare.Call, w windowkind.Assigner, out *erased.Type, construct Constructor[Result]) declare.Stream
 }
 
 // Process implements stream.ProcessWindow.
 //
 //go:noinline
-func Process[K comparable, Out, In, Acc, Result any](c *declare.Call, w window.Assigner,
+func Process[K comparable, Out, In, Acc, Result any](c *declare.Call, w windowkind.Assigner,
 	a agg.Aggregator[In, Acc, Result], construct Constructor[Result]) declare.Stream {
 	if records, ok := a.(recordSelector[Result]); ok {
 		return records.process(c, w, erased.Of[Out](), construct)
@@ -58,7 +59,7 @@ func Process[K comparable, Out, In, Acc, Result any](c *declare.Call, w window.A
 // function's argument from it. Err keeps every operator from using them.
 type AllRecords[In any] struct{}
 
-func (AllRecords[In]) process(c *declare.Call, w window.Assigner, out *erased.Type, //nolint:unused // See Process.
+func (AllRecords[In]) process(c *declare.Call, w windowkind.Assigner, out *erased.Type, //nolint:unused // See Process.
 	construct Constructor[iter.Seq[In]]) declare.Stream {
 	c.Kind = "apply" // The kind tells the readers of a snapshot what the states mean.
 	s := newSpec(c, w)

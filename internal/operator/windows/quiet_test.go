@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
@@ -126,7 +127,7 @@ func randomLife(r *rand.Rand, h rig, m *windowtest.Model, add func(rec, int64), 
 
 func eventTimeSetup(r *rand.Rand, accept func(windowtest.Setup) bool) windowtest.Setup {
 	for {
-		if s := windowtest.RandomSetup(r); s.Assigner.Spec().EventTime() && accept(s) {
+		if s := windowtest.RandomSetup(r); windowkind.Assigner(s.Assigner).Spec().EventTime() && accept(s) {
 			return s
 		}
 	}
@@ -152,7 +153,7 @@ func TestEmptyWindowsEqualTheirModel(t *testing.T) {
 				for end := m.Watermark + 2; end <= to+1; end++ {
 					follows := func(e int64) bool { return e < end && (end-e)%slide == 0 && end-slide-e < d }
 					if !slices.Contains(ends, end) && slices.ContainsFunc(ends, follows) {
-						want = append(want, windowtest.Result(key, s.Assigner.Ending(end), nil))
+						want = append(want, windowtest.Result(key, windowkind.Assigner(s.Assigner).Ending(end), nil))
 					}
 				}
 			}

@@ -28,7 +28,7 @@ type spec struct {
 }
 
 // newSpec checks the windows and their options, and describes them in the node.
-func newSpec(c *declare.Call, w window.Assigner) *spec {
+func newSpec(c *declare.Call, w windowkind.Assigner) *spec {
 	s := &spec{Config: general.Config{Windows: w, Lateness: c.TakeLateness()}, call: c, untimed: c.Untimed()}
 	c.Describe("window", w)
 	trigger, triggered := c.Take("Trigger")

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
 	"github.com/weirstream/weir/internal/operator/windows/valuelist"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
@@ -56,7 +57,7 @@ type windowTable struct {
 // newTumbling returns nil if the operator cannot use tables.
 func (o *paneOp) newTumbling() *tumbling {
 	// A table fires without the entries of its keys, so the operator must have no keyed state besides its windows.
-	if slices.ContainsFunc(o.Registry.Fields(), func(f *entry.Field) bool { return f != o.panes.Field() }) {
+	if slices.ContainsFunc((*cell.Registry)(o.Registry).Fields(), func(f *entry.Field) bool { return f != o.panes.Field() }) {
 		return nil
 	}
 	firesOnce := o.lateness == 0 && o.windows.Size() == o.windows.Slide()

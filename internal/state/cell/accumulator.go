@@ -46,7 +46,9 @@ func AccumulatorRepresentation(typ *anycodec.Type) (Representation, error) {
 // accumulators; see package acccodec.
 func (f *Representation) EncodesAccumulators() bool { return f.rows }
 
-// AccumulatorConversion is state.Accumulator without its type parameter.
+// AccumulatorConversion returns the conversion of stored accumulators to typ. same is true if an aggregator of the same
+// Kind stored them. fresh initializes an empty accumulator. size is the size of stored accumulators, or 0 if it varies.
+// conv.Append is nil if no conversion is needed.
 func AccumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(erased.Ref), o Options) (size int, conv entry.Conversion, err error) {
 	f, err := AccumulatorRepresentation(typ)
 	if err != nil {

@@ -7,7 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// NewEncodedMap is state.EncodedMapIn without its type parameter.
+// NewEncodedMap declares a map state whose storage the caller implements, and returns the encoding of its values. It
+// sets the kind, the value format and the conversion of f; the caller sets the rest. The keys must have a fixed size.
+// The options Codec and Migrate apply as they do to state.MapIn.
 func NewEncodedMap(r *Registry, f *entry.Field, typ *anycodec.Type, o Options) entry.Encoding {
 	e := new(encodedValues)
 	f.Kind = entry.Map

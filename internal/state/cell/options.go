@@ -58,6 +58,14 @@ func Collect[F ~func(*O), O anyTarget](opts []F) Options {
 	return Target(o).options
 }
 
+// CheckMigrations returns an error unless the options are valid and their migrations form a chain that ends in to.
+func (o Options) CheckMigrations(to reflect.Type) error {
+	if o.Err != nil {
+		return o.Err
+	}
+	return o.Migrations.Check(to)
+}
+
 // AsRows returns a state.Option that stores the values as the rows of a table, unless a later option gives a codec.
 func AsRows[F ~func(*O), O anyTarget]() F {
 	return func(o *O) {

@@ -120,3 +120,27 @@ func (r *Registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
 	}
 	return fmt.Errorf("operator %q: no raw state %q is declared", r.operator, st.Name)
 }
+
+// RawPart is the content of a state.KeyedRaw at a barrier.
+type RawPart struct {
+	State snapshot.State
+	first int
+	bytes [][]byte
+}
+
+// FreezeRaw returns the current content of the raw states of key groups. Later writes do not affect it.
+func (r *Registry) FreezeRaw() []RawPart {
+	var parts []RawPart
+	for _, s := range r.raws {
+		parts = append(parts, RawPart{s.State(), r.groups.First, slices.Clone(s.Bytes)})
+	}
+	return parts
+}
+
+// Group returns the bytes of a key group, nil if there are none.
+func (p RawPart) Group(group int) []byte {
+	if i := group - p.first; i >= 0 && i < len(p.bytes) {
+		return p.bytes[i]
+	}
+	return nil
+}

@@ -12,15 +12,6 @@ type Encoding interface {
 	Decode(src []byte, v erased.Ref) error
 }
 
-// Values is an Encoding of values of the type T. The released function state.EncodedMapIn returns it.
-type Values[T any] struct{ Encoding Encoding }
-
-// Encode is that method of Encoding.
-func (e Values[T]) Encode(v *T) ([]byte, error) { return e.Encoding.Encode(erased.RefTo(v)) }
-
-// Decode is that method of Encoding.
-func (e Values[T]) Decode(src []byte, v *T) error { return e.Encoding.Decode(src, erased.RefTo(v)) }
-
 // Refusal is an error of Field.Convert that names its own remedy.
 type Refusal string
 

@@ -5,6 +5,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -129,11 +130,11 @@ func TestLargeTablesAreWellFilledAtEverySize(t *testing.T) {
 
 func TestChangesAreTrackedInThePaddingOfASmallValue(t *testing.T) {
 	var cur entry.Cursor
-	r := state.NewRegistry("op").Bind(&cur)
+	r := (*state.Registry)(cell.NewRegistry("op").Bind(&cur))
 	value := state.ValueIn[int32](r, "value")
 	pool := memory.NewPool(0)
 	defer pool.Close()
-	s, err := New[int64](Options{Operator: "op", Fields: r.Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: pool, Incremental: true})
+	s, err := New[int64](Options{Operator: "op", Fields: (*cell.Registry)(r).Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: pool, Incremental: true})
 	expect.NoError(t, err)
 	defer s.Close()
 	if s.core.size != 24 {
@@ -158,14 +159,14 @@ func TestChangesAreTrackedInThePaddingOfASmallValue(t *testing.T) {
 func TestTheSweepSavesNoLiveEntryForASnapshot(t *testing.T) {
 	const keys = 10_000
 	var cur entry.Cursor
-	r := state.NewRegistry("op").Bind(&cur)
+	r := (*state.Registry)(cell.NewRegistry("op").Bind(&cur))
 	seen := state.ValueIn[bool](r, "seen", state.TTL(time.Hour))
 	c := &counters{pool: memory.NewPool(0), add: func(*entry.Cursor) { expect.NoError(t, seen.Set(true)) }}
 	defer c.pool.Close()
 	c.hasher, _ = keygroup.NewHasher[int64]()
 	var err error
 	c.Store, err = New[int64](Options{
-		Operator: "op", Fields: r.Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: c.pool, Clock: func() int64 { return 0 },
+		Operator: "op", Fields: (*cell.Registry)(r).Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: c.pool, Clock: func() int64 { return 0 },
 	})
 	expect.NoError(t, err)
 	defer c.Close()

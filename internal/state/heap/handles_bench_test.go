@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -15,11 +16,11 @@ func BenchmarkLargeMapWithTTL(b *testing.B) {
 	var cur entry.Cursor
 	r := state.NewRegistry("op")
 	state.MapIn[int64, int64](r, "m", state.TTL(time.Hour))
-	r = r.Bind(&cur)
+	r = (*state.Registry)((*cell.Registry)(r).Bind(&cur))
 	m := state.MapIn[int64, int64](r, "m", state.TTL(time.Hour))
 	pool := memory.NewPool(0)
 	defer pool.Close()
-	s, err := New[int64](Options{Operator: "op", Fields: r.Fields(), Cursor: &cur, MaxParallelism: 128, Range: whole(128),
+	s, err := New[int64](Options{Operator: "op", Fields: (*cell.Registry)(r).Fields(), Cursor: &cur, MaxParallelism: 128, Range: whole(128),
 		Pool: pool, Clock: func() int64 { return 1 }})
 	if err != nil {
 		b.Fatal(err)

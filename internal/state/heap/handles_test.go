@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -59,13 +60,13 @@ func newEverything(t *testing.T, ttl bool, max int, groups keygroup.Range, hash 
 	e := &everything{hash: hash, timers: [2]map[int64][]int64{{}, {}}}
 	r := state.NewRegistry("op")
 	new(everything).declare(r, ttl)
-	r = r.Bind(&e.cur)
+	r = (*state.Registry)((*cell.Registry)(r).Bind(&e.cur))
 	e.declare(r, ttl)
 	if err := r.Err(); err != nil {
 		t.Fatal(err)
 	}
 	pool := memory.NewPool(0)
-	fields := append(r.Fields(), NewTimerField(entry.EventTime), NewTimerField(entry.ProcessingTime))
+	fields := append((*cell.Registry)(r).Fields(), NewTimerField(entry.EventTime), NewTimerField(entry.ProcessingTime))
 	var err error
 	e.store, err = New[int64](Options{Operator: "op", Fields: fields, Cursor: &e.cur, MaxParallelism: max, Range: groups,
 		Pool: pool, Clock: func() int64 { return e.now }})

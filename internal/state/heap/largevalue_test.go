@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -38,9 +39,9 @@ func TestLargeValueIsMeasuredAndWrittenWithoutACopy(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()
 	state.ValueIn[[]byte](declared, "v")
-	r := declared.Bind(cur)
+	r := (*state.Registry)((*cell.Registry)(declared).Bind(cur))
 	v := state.ValueIn[[]byte](r, "v")
-	s, err := New[int64](Options{Operator: "op", Fields: r.Fields(), Cursor: cur, MaxParallelism: 1, Range: whole(1), Pool: pool})
+	s, err := New[int64](Options{Operator: "op", Fields: (*cell.Registry)(r).Fields(), Cursor: cur, MaxParallelism: 1, Range: whole(1), Pool: pool})
 	if err != nil {
 		t.Fatal(err)
 	}

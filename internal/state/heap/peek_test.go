@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
@@ -13,12 +14,12 @@ import (
 func TestPeekChangesNothing(t *testing.T) {
 	var cur entry.Cursor
 	var now int64
-	r, pool := state.NewRegistry("op").Bind(&cur), memory.NewPool(0)
+	r, pool := (*state.Registry)(cell.NewRegistry("op").Bind(&cur)), memory.NewPool(0)
 	defer pool.Close()
 	text := state.ValueIn[string](r, "text", state.TTL(10*time.Millisecond, state.OnReadAndWrite))
 	empty := state.ValueIn[string](r, "empty")
 	s, err := New[int64](Options{
-		Operator: "op", Fields: r.Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: pool, Incremental: true,
+		Operator: "op", Fields: (*cell.Registry)(r).Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: pool, Incremental: true,
 		Clock: func() int64 { return now },
 	})
 	if err != nil {
@@ -47,7 +48,7 @@ func TestPeekChangesNothing(t *testing.T) {
 		var got any
 		pieces, err := s.Peek(c.key, uint32(c.key), c.field, func(int) error { return nil })
 		if len(pieces) > 0 {
-			got, err = r.Fields()[c.field].Decode(pieces)
+			got, err = (*cell.Registry)(r).Fields()[c.field].Decode(pieces)
 		}
 		if got != c.want || err != nil || s.Len() != 1 || *meta != before {
 			t.Errorf("%+v: got %v, %v; the store has %d keys, and the metadata went from %v to %v", c, got, err, s.Len(), before, *meta)

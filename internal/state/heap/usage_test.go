@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -22,9 +23,9 @@ func hoard(t *testing.T, pool *memory.Pool, operator string, most int) (n int, e
 	declared := state.NewRegistry(operator)
 	state.ValueIn[string](declared, "large")
 	state.ValueIn[int64](declared, "small")
-	r := declared.Bind(cur)
+	r := (*state.Registry)((*cell.Registry)(declared).Bind(cur))
 	large, small := state.ValueIn[string](r, "large"), state.ValueIn[int64](r, "small")
-	s, err := New[int64](Options{Operator: operator, Fields: r.Fields(), Cursor: cur, MaxParallelism: 8, Range: whole(8), Pool: pool})
+	s, err := New[int64](Options{Operator: operator, Fields: (*cell.Registry)(r).Fields(), Cursor: cur, MaxParallelism: 8, Range: whole(8), Pool: pool})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,9 +86,9 @@ func TestBudgetNamesStatesForAnyAllocation(t *testing.T) {
 	defer pool.Close()
 	declared := state.NewRegistry("op")
 	state.ValueIn[string](declared, "large")
-	r := declared.Bind(cur)
+	r := (*state.Registry)((*cell.Registry)(declared).Bind(cur))
 	large := state.ValueIn[string](r, "large")
-	s, err := New[int64](Options{Operator: "op", Fields: r.Fields(), Cursor: cur, MaxParallelism: 1, Range: whole(1), Pool: pool})
+	s, err := New[int64](Options{Operator: "op", Fields: (*cell.Registry)(r).Fields(), Cursor: cur, MaxParallelism: 1, Range: whole(1), Pool: pool})
 	if err != nil {
 		t.Fatal(err)
 	}

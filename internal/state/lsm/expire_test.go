@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -82,12 +83,12 @@ type expiring struct {
 func newExpiring(t *testing.T) *expiring {
 	pool := memory.NewPool(0)
 	x := &expiring{t: t, cur: &entry.Cursor{}, now: 1000}
-	reg := state.NewRegistry("op").Bind(x.cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(x.cur))
 	ttl := state.TTL(100 * time.Millisecond)
 	x.seen, x.list = state.ValueIn[string](reg, "seen", ttl), state.ListIn[int64](reg, "list", ttl)
 	x.table, x.kept = state.MapIn[int64, string](reg, "table", ttl), state.ValueIn[int64](reg, "kept")
 	o := heap.Options{Operator: "op", Cursor: x.cur, MaxParallelism: 4, Range: keygroup.Range{First: 0, Last: 3}, Pool: pool,
-		Fields: append(reg.Fields(), heap.NewTimerField(entry.EventTime)), Clock: func() int64 { return x.now }}
+		Fields: append((*cell.Registry)(reg).Fields(), heap.NewTimerField(entry.EventTime)), Clock: func() int64 { return x.now }}
 	backend("tiny", 1000).Prepare(t, &o)
 	x.tier = o.Tier.(*Tier)
 	var err error
@@ -172,11 +173,11 @@ func sweepingStore(t *testing.T, tier heap.Tier, d *Disk, filled bool, now *int6
 ) {
 	cur, pool := &entry.Cursor{}, memory.NewPool(0)
 	t.Cleanup(func() { _ = pool.Close() })
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	m := state.MapIn[uint64, int64](reg, "map", state.TTL(100*time.Millisecond, opts...))
 	s, err := heap.New[int64](heap.Options{
 		Operator: "op", Cursor: cur, MaxParallelism: 4, Range: keygroup.Range{First: 0, Last: 3}, Pool: pool,
-		Fields: reg.Fields(), Clock: func() int64 { return *now }, Tier: tier, Share: d.Share(), Filled: filled,
+		Fields: (*cell.Registry)(reg).Fields(), Clock: func() int64 { return *now }, Tier: tier, Share: d.Share(), Filled: filled,
 	})
 	if err != nil {
 		t.Fatal(err)

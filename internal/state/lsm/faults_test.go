@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -118,9 +119,9 @@ func numbersOn(t *testing.T, o heap.Options) *numbers {
 
 func tryNumbersOn(t *testing.T, o heap.Options) (*numbers, error) {
 	s, cur := &numbers{t: t, pool: memory.NewPool(0)}, &entry.Cursor{}
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	s.n = state.ValueIn[int64](reg, "n")
-	o.Operator, o.Fields, o.Cursor, o.Pool = "op", reg.Fields(), cur, s.pool
+	o.Operator, o.Fields, o.Cursor, o.Pool = "op", (*cell.Registry)(reg).Fields(), cur, s.pool
 	o.MaxParallelism, o.Range, o.AlwaysFlush = 4, keygroup.Range{First: 0, Last: 3}, true
 	var err error
 	s.Store, err = heap.New[int64](o)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -38,9 +39,9 @@ func incrementalBench(b *testing.B, percent int, hot bool) {
 		b.Fatal(err)
 	}
 	pool, cur := memory.NewPool(0), &entry.Cursor{}
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	text := state.ValueIn[string](reg, "text")
-	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 128,
+	o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 128,
 		Range: keygroup.Range{First: 0, Last: 127}, Pool: pool, Share: d.Share(), AlwaysFlush: true}
 	if o.Tier, err = d.Tier("op"); err != nil {
 		b.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -94,7 +95,7 @@ type mapSnapshot struct {
 // open returns a store that is restored from the given snapshots.
 func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) *mapStore {
 	s, cur, pool := &mapStore{job: j, groups: groups}, &entry.Cursor{}, memory.NewPool(0)
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	s.n = state.ValueIn[int64](reg, "n")
 	s.names = state.MapIn[string, int64](reg, "names")
 	s.recent = state.MapIn[int64, string](reg, "recent", state.TTL(mapLifetime*time.Millisecond, state.OnReadAndWrite, state.CleanupIncremental(20)))
@@ -102,7 +103,7 @@ func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) 
 	if j.declare != nil {
 		j.declare(reg)
 	}
-	o := heap.Options{Operator: "op", Fields: append(reg.Fields(), heap.NewTimerField(entry.EventTime)), Cursor: cur,
+	o := heap.Options{Operator: "op", Fields: append((*cell.Registry)(reg).Fields(), heap.NewTimerField(entry.EventTime)), Cursor: cur,
 		MaxParallelism: mapGroups, Range: groups, Pool: pool, Clock: func() int64 { return j.now }, Incremental: b.deltas}
 	var d *Disk
 	var err error

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -15,9 +16,9 @@ import (
 func TestPeekWithAnExtendedLayout(t *testing.T) {
 	for _, budget := range []int64{memory.NoBudget, 1 << 20} {
 		pool, cur := memory.NewPool(0), &entry.Cursor{}
-		reg := state.NewRegistry("op").Bind(cur)
+		reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 		added, old := state.ListIn[string](reg, "added"), state.ListIn[string](reg, "old")
-		o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
+		o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
 		o.Layout = heap.ExtendLayout(heap.Layout(o.Fields[1:]), true, o.Fields)
 		backend("small", budget).Prepare(t, &o)
 		s, err := heap.New[int64](o)

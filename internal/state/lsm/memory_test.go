@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -25,9 +26,9 @@ func TestMemoryLimitIsRespected(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()
 	cur := &entry.Cursor{}
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	text := state.ValueIn[string](reg, "text")
-	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 16,
+	o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 16,
 		Range: keygroup.Range{First: 0, Last: 15}, Pool: pool}
 	backend("some", given*pebbleShare/(pebbleShare-1)).Prepare(t, &o)
 	s, err := heap.New[int64](o)
@@ -90,9 +91,9 @@ func TestFullCacheDoesNotWaitForAFlush(t *testing.T) {
 		pool := memory.NewPool(0)
 		defer pool.Close()
 		cur := &entry.Cursor{}
-		reg := state.NewRegistry("op").Bind(cur)
+		reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 		text := state.ValueIn[string](reg, "text")
-		o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
+		o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
 		backend("some", 4<<20).Prepare(t, &o)
 		s, err := heap.New[int64](o)
 		if err != nil {
@@ -124,9 +125,9 @@ func TestRestoreLeavesMemoryToAllGroups(t *testing.T) {
 	var tier *countedTier
 	newStore := func(bytes int64) (*heap.Store[int64], state.Value[int64]) {
 		cur := &entry.Cursor{}
-		reg := state.NewRegistry("op").Bind(cur)
+		reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 		n := state.ValueIn[int64](reg, "n")
-		o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: groups, Range: keygroup.Range{Last: groups - 1}, Pool: pool}
+		o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: groups, Range: keygroup.Range{Last: groups - 1}, Pool: pool}
 		backend("some", bytes).Prepare(t, &o)
 		tier = &countedTier{Tier: o.Tier}
 		o.Tier = tier
@@ -181,9 +182,9 @@ func (c *countedTier) Fetch(keys [][]byte, found func(int, []byte) error) error 
 func TestCopiesDoNotCountAsState(t *testing.T) {
 	pool, cur := memory.NewPool(0), &entry.Cursor{}
 	defer pool.Close()
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	v := state.ValueIn[[1000]byte](reg, "v")
-	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
+	o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
 	both("some", 8<<20).Prepare(t, &o)
 	s, err := heap.New[int64](o)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -114,9 +115,9 @@ func copyOf(r io.ReadCloser) func(io.Writer) error {
 func numbered(t *testing.T, keys int64) (*heap.Store[int64], *Tier) {
 	t.Helper()
 	pool, cur := memory.NewPool(0), &entry.Cursor{}
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	n := state.ValueIn[int64](reg, "n")
-	o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 4, Range: keygroup.Range{First: 0, Last: 3}, Pool: pool}
+	o := heap.Options{Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 4, Range: keygroup.Range{First: 0, Last: 3}, Pool: pool}
 	incremental("small", 1<<20).Prepare(t, &o)
 	s, err := heap.New[int64](o)
 	if err != nil {

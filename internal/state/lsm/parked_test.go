@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -322,11 +323,11 @@ func TestIdleStoreReturnsItsArena(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()
 	cur := &entry.Cursor{}
-	reg := state.NewRegistry("op").Bind(cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(cur))
 	text := state.ValueIn[string](reg, "text")
 	d, b := parkingDisk(t, vfs.NewMem(), 16<<20), memory.NewBudget(budget, 100)
 	s, err := heap.New[int64](heap.Options{
-		Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool,
+		Operator: "op", Fields: (*cell.Registry)(reg).Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool,
 		Tier: d.LazyTier("op"), Share: b.Share(),
 	})
 	if err != nil {

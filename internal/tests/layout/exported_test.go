@@ -154,6 +154,13 @@ func TestNoNewSignatureMentionsAnInternalType(t *testing.T) {
 		"a new exported name must not mention an internal package; declare it with a public type, or move it to an internal package")
 }
 
+// A name that has no use for jobs is deleted, with its upgrade step in the changelog if the user docs have shown it.
+func TestNoNameIsDeprecated(t *testing.T) {
+	if names := moduleSources(t).exported(declaration.deprecated); names != nil {
+		t.Errorf("these names are deprecated: %v", names)
+	}
+}
+
 func TestEveryKindOfDeclarationIsChecked(t *testing.T) {
 	file := &fstest.MapFile{Data: []byte(`package p
 import (

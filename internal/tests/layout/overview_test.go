@@ -13,7 +13,7 @@ func TestOverviewLinksToTwentyNamesThatExist(t *testing.T) {
 	if files := s["."]; len(files) != 1 || len(files[0].Decls) > 0 {
 		t.Fatal("the root package must be only doc.go, without imports or declarations")
 	}
-	current := s.exported(func(d declaration) bool { return !d.deprecated() })
+	current := s.exported(func(declaration) bool { return true })
 	names := map[string]bool{}
 	for _, text := range textsOf(new(comment.Parser).Parse(s["."][0].Doc.Text()).Content) {
 		switch text := text.(type) {
@@ -32,7 +32,7 @@ func TestOverviewLinksToTwentyNamesThatExist(t *testing.T) {
 	}
 	for name := range names {
 		if !slices.Contains(current, name) {
-			t.Errorf("doc.go links to %s, which does not exist or is deprecated", name)
+			t.Errorf("doc.go links to %s, which does not exist", name)
 		}
 	}
 	if len(names) != 20 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -26,7 +27,7 @@ func compareWithWindowModel(t *testing.T, seed int, hot bool) {
 	s, o := windowtest.RandomSetup(r), windowtest.Operators[seed%len(windowtest.Operators)]
 	records, keys, stretch := int64(120), 3, int64(1)
 	if hot {
-		for !s.Assigner.Spec().EventTime() {
+		for !windowkind.Assigner(s.Assigner).Spec().EventTime() {
 			s = windowtest.RandomSetup(r)
 		}
 		records, keys, stretch = 700, 1, 200

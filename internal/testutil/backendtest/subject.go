@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -59,7 +61,7 @@ type subject[K comparable] struct {
 func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *int64, stored []*Stored) *subject[K] {
 	t.Helper()
 	s := &subject[K]{t: t, groups: r, cur: &entry.Cursor{}, now: now, pool: pool(t)}
-	reg := state.NewRegistry("op").Bind(s.cur)
+	reg := (*state.Registry)(cell.NewRegistry("op").Bind(s.cur))
 	s.number = state.ValueIn[int64](reg, "number")
 	s.text = state.ValueIn[string](reg, "text")
 	s.aging = state.ValueIn[string](reg, "aging", state.TTL(lifetime*time.Millisecond))
@@ -71,12 +73,12 @@ func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *in
 	add := agg.Sum(func(v int64) int64 { return v })
 	s.sum = state.AggregatingIn[int64](reg, "sum", add)
 	var err error
-	if s.panes, err = pane.New(pane.Config{Name: "windows", Windows: window.Tumbling(slide * time.Millisecond),
+	if s.panes, err = pane.New(pane.Config{Name: "windows", Windows: windowkind.Assigner(window.Tumbling(slide * time.Millisecond)),
 		Kind: add.Kind(), Accumulator: reflect.TypeFor[int64](), Init: func(acc erased.Ref) { add.Init(erased.As[int64](acc)) },
 		Merge: func(acc, other erased.Ref) error { return add.Merge(erased.As[int64](acc), erased.As[int64](other)) }}); err != nil {
 		t.Fatal(err)
 	}
-	fields := append(slices.Clone(reg.Fields()), s.panes.Field(), heap.NewTimerField(entry.EventTime), heap.NewTimerField(entry.ProcessingTime))
+	fields := append(slices.Clone((*cell.Registry)(reg).Fields()), s.panes.Field(), heap.NewTimerField(entry.EventTime), heap.NewTimerField(entry.ProcessingTime))
 	o := heap.Options{Operator: "op", Fields: fields, Cursor: s.cur, MaxParallelism: groups, Range: r,
 		Pool: s.pool, Clock: func() int64 { return *now }}
 	if stored == nil {

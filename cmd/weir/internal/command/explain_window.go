@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/window"
 )
@@ -108,11 +109,11 @@ type openWindows struct {
 // findOpenWindows counts the windows that end after lastFiredEnd.
 func (k *keyState) findOpenWindows(windows string, lastFiredEnd int64) openWindows {
 	// The rows of other windows are whole windows. They need no assigner, whose time zone may be unknown here.
-	var overlapping window.Assigner
+	var overlapping windowkind.Assigner
 	sharesRows := strings.HasPrefix(windows, "sliding(") || strings.HasPrefix(windows, "cumulative(")
 	if sharesRows {
 		var err error
-		if overlapping, err = window.Parse(windows); err != nil {
+		if overlapping, err = windowkind.Parse(windows); err != nil {
 			k.require(false)
 			return openWindows{}
 		}
@@ -150,7 +151,7 @@ func (k *keyState) rowOf(e savepoint.Entry) window.Span {
 }
 
 func (k *keyState) explainCountWindow(windows string) string {
-	assigner, err := window.Parse(windows)
+	assigner, err := windowkind.Parse(windows)
 	if err != nil {
 		k.require(false)
 		return ""

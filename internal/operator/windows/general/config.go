@@ -16,7 +16,7 @@ import (
 
 // Config describes the windows of an operator. All subtasks share it.
 type Config struct {
-	Windows window.Assigner
+	Windows windowkind.Assigner
 	// Trigger is nil for the default trigger.
 	Trigger  window.Trigger
 	Lateness time.Duration

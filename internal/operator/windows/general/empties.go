@@ -44,7 +44,7 @@ func (c *Config) SetEmptyFor(d time.Duration) error {
 // It has no timer of its own. The operator keeps the key's timer at or before the time at which the next empty window
 // is due, and has a timer for the end of each window with records. A record on time therefore costs nothing here.
 type Empties struct {
-	windows window.Assigner
+	windows windowkind.Assigner
 	// duration is Config.EmptyFor in milliseconds.
 	duration int64
 	silence  state.Value[silence]

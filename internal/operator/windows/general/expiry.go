@@ -13,12 +13,12 @@ import (
 type Expiry struct {
 	// The bound Closed keeps its restored value. The watermark closes the later windows.
 	snapshot.Expiry
-	windows  window.Assigner
+	windows  windowkind.Assigner
 	lateness int64
 }
 
 // NewExpiry returns the Expiry of windows with a lateness in milliseconds.
-func NewExpiry(w window.Assigner, lateness int64) Expiry {
+func NewExpiry(w windowkind.Assigner, lateness int64) Expiry {
 	return Expiry{snapshot.NoExpiry(), w, lateness}
 }
 
@@ -61,8 +61,8 @@ func (x *Expiry) reopens(ts, closed int64) bool {
 		return spec.GapOf != nil || ts+spec.Gap-1 > closed
 	}
 	for w := range x.windows.Windows(ts) {
-		if w.MaxTimestamp() > closed {
-			return w.MaxTimestamp() <= x.Removed
+		if window.Span(w).MaxTimestamp() > closed {
+			return window.Span(w).MaxTimestamp() <= x.Removed
 		}
 	}
 	return false

@@ -15,7 +15,7 @@ type Records struct {
 }
 
 // NewRecords declares the state of the input with an index, 0 or 1. windows holds the engine's rows, and
-// declare is state.EncodedMapIn.
+// declare is cell.NewEncodedMap.
 func NewRecords(name string, windows *Rows, input int, declare func(*entry.Field) entry.Encoding) *Records {
 	b := newBuffer(name, windows, input)
 	return &Records{Buffer: b, values: declare(b.runs.field)}

@@ -13,7 +13,7 @@ import (
 // true, the slices of an expired cumulative window are merged into one row.
 type sliced struct {
 	*Engine
-	windows window.Assigner
+	windows windowkind.Assigner
 	// overlap is false if each window is one slice.
 	overlap, compacts bool
 	// slice is that of the previous record. Its windows end from firstEnd to lastEnd.

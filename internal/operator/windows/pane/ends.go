@@ -24,7 +24,7 @@ func (s *Store) EndsAt(at int64) bool {
 	return e.ok && e.first == at+1
 }
 
-// EndAfter is that method of window.Assigner for the start of a slice.
+// EndAfter is that method of windowkind.Assigner for the start of a slice.
 func (s *Store) EndAfter(start, after int64) (end int64, ok bool) {
 	switch e := s.ends(start); {
 	case !e.ok || after >= e.last:

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -187,7 +188,7 @@ func (s *Store) NextExpiry() (watermark int64, ok bool) {
 	}
 	base, _ := s.slices(p, s.cur.Arena)
 	end, ok := s.windows.LastEnd(*startOf(s.slice(base, 0)))
-	return window.Span{End: end}.Expiry(s.lateness), ok
+	return windowkind.Expiry(end, s.lateness), ok
 }
 
 // Expire drops the slices of the current key whose windows have all expired at
@@ -200,7 +201,7 @@ func (s *Store) Expire(watermark int64) {
 	base, n := s.slices(p, a)
 	k := 0
 	for ; k < n; k++ {
-		if e := s.ends(*startOf(s.slice(base, k))); !e.ok || (window.Span{End: e.last}).Expiry(s.lateness) > watermark {
+		if e := s.ends(*startOf(s.slice(base, k))); !e.ok || windowkind.Expiry(e.last, s.lateness) > watermark {
 			break
 		}
 	}

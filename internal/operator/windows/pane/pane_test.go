@@ -12,6 +12,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/window"
@@ -224,10 +225,10 @@ func (m *modelRun[Acc]) record(step int) {
 	ts := m.watermark + m.r.Int64N(m.disorder) - m.disorder/4
 	slice, ok := m.k.Locate(ts)
 	start := slice.Start
-	if want, wantOK := m.w.SliceStart(ts); start != want || ok != wantOK {
+	if want, wantOK := windowkind.Assigner(m.w).SliceStart(ts); start != want || ok != wantOK {
 		m.t.Errorf("slice of %d: %d %v, want %d %v", ts, start, ok, want, wantOK)
 	}
-	if !ok || m.w.Late(ts, m.watermark, m.lateness) {
+	if !ok || windowkind.Assigner(m.w).Late(ts, m.watermark, m.lateness) {
 		return
 	}
 	m.sub.add(m.k.At(start), int64(step))
@@ -238,7 +239,7 @@ func (m *modelRun[Acc]) record(step int) {
 func (m *modelRun[Acc]) expire() {
 	m.k.Expire(m.watermark)
 	for start := range m.want {
-		if m.w.Late(start, m.watermark, m.lateness) {
+		if windowkind.Assigner(m.w).Late(start, m.watermark, m.lateness) {
 			delete(m.want, start)
 		}
 	}
@@ -266,7 +267,7 @@ func (m *modelRun[Acc]) check() {
 	expiry := int64(math.MaxInt64)
 	some := false
 	for _, start := range starts {
-		last, _ := m.w.LastEnd(start)
+		last, _ := windowkind.Assigner(m.w).LastEnd(start)
 		if x := last - 1 + m.lateness; x < expiry {
 			expiry = x
 		}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/window"
 )
@@ -65,7 +66,7 @@ type chunk struct {
 const noChunk = math.MinInt64
 
 // newPartials returns nil if no window has enough slices to need partial aggregates.
-func newPartials(w window.Assigner) *partials {
+func newPartials(w windowkind.Assigner) *partials {
 	if w.MaxSlices() <= fewSlices {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/window"
 )
 
@@ -99,7 +100,7 @@ func comparePlain[Acc any](t *testing.T, seed uint64, c typedConfig[Acc], add fu
 			}
 			slice, _ := k.Locate(ts)
 			start := slice.Start
-			if w.Late(ts, watermark, lateness) {
+			if windowkind.Assigner(w).Late(ts, watermark, lateness) {
 				continue
 			}
 			v := r.Int64N(1 << 20)
@@ -108,12 +109,12 @@ func comparePlain[Acc any](t *testing.T, seed uint64, c typedConfig[Acc], add fu
 				k.Keep()
 			}
 			for span := range w.Windows(ts) {
-				if span.MaxTimestamp() <= watermark && span.Expiry(lateness) > watermark && r.IntN(4) == 0 {
+				if span.MaxTimestamp() <= watermark && windowkind.Expiry(span.End, lateness) > watermark && r.IntN(4) == 0 {
 					fire(span)
 				}
 			}
 		}
-		fire(w.Ending(end))
+		fire(windowkind.Assigner(w).Ending(end))
 		k.Expire(end - 1)
 		plain.Expire(end - 1)
 		switch op := r.IntN(100); {
@@ -167,14 +168,14 @@ func TestMergesPerWindow(t *testing.T) {
 			if (end-c.size)%c.slide != 0 {
 				continue
 			}
-			k.Window(w.Ending(end))
+			k.Window(windowkind.Assigner(w).Ending(end))
 			k.Expire(ts)
 			windows++
 			if c.behind > 0 {
 				*k.At(end - c.behind)++
 			}
 			for i := range c.refires {
-				k.Window(w.Ending(end - c.refires + 1 + i))
+				k.Window(windowkind.Assigner(w).Ending(end - c.refires + 1 + i))
 			}
 			if windows%2000 == 0 {
 				if err := k.field.Load(k.encode(t, k.mem, k.cur.Arena.View()), false, k.cur.P, k.cur.Arena, 0); err != nil {
@@ -200,12 +201,12 @@ func TestOverflowOfPartialAggregates(t *testing.T) {
 			k.At(i)
 		}
 		*k.At(at), *k.At(at + 1), *k.At(at + 2) = -10, math.MaxInt64, 5
-		if acc, _, err := k.Window(w.Ending(25)); err != nil || *acc != math.MaxInt64-5 {
+		if acc, _, err := k.Window(windowkind.Assigner(w).Ending(25)); err != nil || *acc != math.MaxInt64-5 {
 			t.Fatalf("values from %d: %v, %v", at, acc, err)
 		}
 		*k.At(at) = 0
 		for range 2 {
-			if _, _, err := k.Window(w.Ending(25)); !errors.Is(err, agg.ErrOverflow) {
+			if _, _, err := k.Window(windowkind.Assigner(w).Ending(25)); !errors.Is(err, agg.ErrOverflow) {
 				t.Fatalf("values from %d: error %v, want an overflow", at, err)
 			}
 		}
@@ -225,7 +226,7 @@ func TestRoundingDoesNotDependOnTheCache(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			acc, _, _ := k.Window(w.Ending(ts + 1))
+			acc, _, _ := k.Window(windowkind.Assigner(w).Ending(ts + 1))
 			all = append(all, *acc)
 			k.Expire(ts)
 		}
@@ -248,7 +249,7 @@ func TestCacheIsInProportionToTheSlices(t *testing.T) {
 				*k.At(ts) = make([]byte, 100)
 				k.Keep()
 			}
-			k.Window(w.Ending(ts + 1))
+			k.Window(windowkind.Assigner(w).Ending(ts + 1))
 			k.Expire(ts)
 		}
 		got, without := k.cur.Arena.Live(), plain.cur.Arena.Live()
@@ -273,7 +274,7 @@ func TestBurstIsNotCopiedIntoEverySuffix(t *testing.T) {
 			}
 			k.Keep()
 			if ts >= 399 {
-				acc, _, err := k.Window(w.Ending(ts + 1))
+				acc, _, err := k.Window(windowkind.Assigner(w).Ending(ts + 1))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -312,7 +313,7 @@ func benchSlide[Acc, Out any](b *testing.B, a agg.Aggregator[int64, Acc, Out], s
 					_ = a.Add(k.At(ts), 1+r.Int64N(1000))
 					k.Keep()
 				}
-				acc, _, _ := k.Window(w.Ending(ts + 1))
+				acc, _, _ := k.Window(windowkind.Assigner(w).Ending(ts + 1))
 				a.Result(acc)
 				k.Expire(ts)
 				k.NextEnd(ts + 1)

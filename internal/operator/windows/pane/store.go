@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -29,7 +30,7 @@ const (
 type Config struct {
 	// Name is the name of the state.
 	Name    string
-	Windows window.Assigner
+	Windows windowkind.Assigner
 	// Lateness is how long a window is kept after its end.
 	Lateness time.Duration
 	// Accumulator, Kind, Init and Merge come from the agg.Aggregator.
@@ -53,7 +54,7 @@ type Config struct {
 // A returned pointer to an accumulator is valid until the next method call.
 type Store struct {
 	locator
-	windows  window.Assigner
+	windows  windowkind.Assigner
 	lateness int64
 	init     func(erased.Ref)
 	merge    func(acc, other erased.Ref) error
@@ -165,7 +166,7 @@ func checkLateness(d time.Duration) error {
 
 // inline returns how many slices to reserve in the entry: the number that are live at once while
 // event time advances steadily, as far as they fit.
-func inline(w window.Assigner, lateness int64, size uintptr) int {
+func inline(w windowkind.Assigner, lateness int64, size uintptr) int {
 	perSlide := int64(1)
 	if w.Size() > w.Slide() && w.Size()%w.Slide() != 0 {
 		perSlide = 2
@@ -180,7 +181,7 @@ func (s *Store) Field() *entry.Field { return s.field }
 // Bind sets the cursor. Call it after the field is planned.
 func (s *Store) Bind(cur *entry.Cursor) { s.cur = cur }
 
-// Locate returns the slice of ts; ok is as for window.Assigner.Slice.
+// Locate returns the slice of ts; ok is as for windowkind.Assigner.Slice.
 func (s *Store) Locate(ts int64) (slice window.Span, ok bool) {
 	if s.span.Start <= ts && ts < s.span.End {
 		return s.span, true

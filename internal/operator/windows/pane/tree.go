@@ -4,10 +4,10 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/sequence"
-	"github.com/weirstream/weir/window"
 )
 
 // treeFlag replaces the count of dropped slices if the block is the root of a tree.
@@ -17,7 +17,7 @@ func isTree(h *head) bool { return h.block != 0 && *dropped(h) == treeFlag }
 
 // maxShift allows for disorder of a window's length, up to 64 KiB of slices. A key of a long sliding
 // window would never leave a tree, in which each of its results costs several lookups.
-func maxShift(w window.Assigner, size uintptr) int {
+func maxShift(w windowkind.Assigner, size uintptr) int {
 	return max(sequence.MaxShift, min(w.MaxSlices(), 64<<10/int(size)))
 }
 

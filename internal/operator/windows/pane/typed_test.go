@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
@@ -24,7 +25,7 @@ type typedStore[Acc any] struct{ *Store }
 
 func newTyped[Acc any](c typedConfig[Acc]) (*typedStore[Acc], error) {
 	s, err := New(Config{
-		Name: c.Name, Kind: c.Kind, Schema: c.Schema, Windows: c.Windows, Lateness: c.Lateness, Convert: c.Convert, Accumulator: reflect.TypeFor[Acc](),
+		Name: c.Name, Kind: c.Kind, Schema: c.Schema, Windows: windowkind.Assigner(c.Windows), Lateness: c.Lateness, Convert: c.Convert, Accumulator: reflect.TypeFor[Acc](),
 		Init:  func(acc erased.Ref) { c.Init(erased.As[Acc](acc)) },
 		Merge: func(acc, other erased.Ref) error { return c.Merge(erased.As[Acc](acc), erased.As[Acc](other)) },
 	})

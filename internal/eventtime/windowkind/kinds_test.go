@@ -1,4 +1,4 @@
-package window_test
+package windowkind_test
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/window"
 )
 
@@ -22,14 +23,14 @@ func TestStringAndParseOfAllKinds(t *testing.T) {
 		"count(4,2)":                              window.SlidingCount(4, 2),
 		"global()":                                window.Global(),
 	} {
-		parsed, err := window.Parse(want)
+		parsed, err := windowkind.Parse(want)
 		if a.String() != want || err != nil || parsed.String() != want {
 			t.Errorf("%v is parsed as %v (error: %v), want %s", a, parsed, err, want)
 		}
 	}
 	dynamic := window.SessionBy(func(int) time.Duration { return ms }).String()
 	for _, text := range []string{dynamic, "invalid", "", "count()", "count(1,2,3)", "global(1)", "days(No/Zone)", "session(1s", "tumbling(offset=1s)"} {
-		if _, err := window.Parse(text); err == nil {
+		if _, err := windowkind.Parse(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}
@@ -75,7 +76,7 @@ func TestWindowsOfOtherKinds(t *testing.T) {
 		{window.Session(ms), nil},
 		{window.Count(1), nil},
 	} {
-		if got := slices.Collect(c.a.Windows(-11)); !slices.Equal(got, c.want) || c.a.MaxSlices() < 1 {
+		if got := slices.Collect(c.a.Windows(-11)); !slices.Equal(got, c.want) || windowkind.Assigner(c.a).MaxSlices() < 1 {
 			t.Errorf("%v: %v, want %v", c.a, got, c.want)
 		}
 	}
@@ -101,14 +102,14 @@ func TestW24CalendarWindowsDivideTime(t *testing.T) {
 				wall, _ := time.Parse(time.DateTime, time.UnixMilli(ts).In(zone).Format(time.DateTime))
 				return wall.Add(-time.Duration(a.Offset()) * ms).Format(time.DateOnly)
 			}
-			w, _ := a.Slice(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
+			w, _ := windowkind.Assigner(a).Slice(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
 			for range 400 {
-				next, ok := a.Slice(w.End)
+				next, ok := windowkind.Assigner(a).Slice(w.End)
 				if !ok || next.Start != w.End || date(next.Start) <= date(next.Start-1) {
 					t.Fatalf("%v: %v follows %v", a, next, w)
 				}
 				for _, ts := range []int64{min(next.Start+30*60_000, next.End-1), next.End - 1} {
-					if got, _ := a.Slice(ts); got != next {
+					if got, _ := windowkind.Assigner(a).Slice(ts); got != next {
 						t.Fatalf("%v: %d is in %v, want %v", a, ts, got, next)
 					}
 				}
@@ -159,11 +160,11 @@ func FuzzParse(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		a, err := window.Parse(text)
+		a, err := windowkind.Parse(text)
 		if err != nil {
 			return
 		}
-		if again, err := window.Parse(a.String()); err != nil || again.String() != a.String() {
+		if again, err := windowkind.Parse(a.String()); err != nil || again.String() != a.String() {
 			t.Errorf("%v is parsed as %v (error: %v)", a, again, err)
 		}
 	})
@@ -171,7 +172,7 @@ func FuzzParse(f *testing.F) {
 
 func TestParseAcceptsBothDescriptionsOfProcessingTime(t *testing.T) {
 	const want = "sliding(2s,1s,processing-time)"
-	if a, err := window.Parse("sliding(2s,1s,processing-time,partial-at-end)"); err != nil || a.String() != want {
+	if a, err := windowkind.Parse("sliding(2s,1s,processing-time,partial-at-end)"); err != nil || a.String() != want {
 		t.Errorf("got %v and the error %v, want %s", a, err, want)
 	}
 }

@@ -1,4 +1,4 @@
-package watermark_test
+package splittime_test
 
 import (
 	"testing"
@@ -97,15 +97,15 @@ func TestStrategyDescriptionsAndConflicts(t *testing.T) {
 		"bounded(5s) idle(1m0s)":             base.Idle(time.Minute),
 		"bounded(5s) follow-wall-clock(30s)": base.FollowWallClock(30 * time.Second),
 	} {
-		if s.String() != want || s.Err() != nil {
-			t.Errorf("got %q with error %v, want %q", s, s.Err(), want)
+		if s.String() != want || strategyOf(s).Err != nil {
+			t.Errorf("got %q with error %v, want %q", s, strategyOf(s).Err, want)
 		}
 	}
 	for _, s := range []watermark.Strategy[click]{
 		base.FollowWallClock(0), base.Idle(time.Second).FollowWallClock(time.Second),
 		watermark.Strategy[click]{}.FollowWallClock(time.Second),
 	} {
-		if s.Err() == nil {
+		if strategyOf(s).Err == nil {
 			t.Errorf("%v is accepted", s)
 		}
 	}

@@ -1,12 +1,10 @@
-package window
+package windowkind
 
 import (
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // The arguments that stand for options and for the function of SessionBy.
@@ -17,10 +15,7 @@ const (
 	gapPerRecord   = "per-record"
 )
 
-// String names the assigner and its parameters, as a snapshot stores it: "tumbling(10s)",
-// "sliding(1h0m0s,1m0s)", "tumbling(24h0m0s,offset=5h0m0s)", "cumulative(1h0m0s,1m0s)",
-// "days(Europe/Paris)", "weeks(UTC,Monday)", "session(10s,processing-time)", "session(per-record)", "count(4,2)",
-// "count(3,partial-at-end)", "global()". It returns "invalid" if Err returns an error.
+// String implements that method of window.Assigner. Snapshots store the text.
 func (a Assigner) String() string {
 	if a.Err() != nil {
 		return "invalid"
@@ -42,25 +37,25 @@ func (a Assigner) String() string {
 func (a *shape) arguments() (name, args string) {
 	s := a.spec
 	switch s.Kind {
-	case windowkind.Cumulative:
+	case Cumulative:
 		return "cumulative", fmt.Sprintf("%v,%v", duration(a.size), duration(a.slide))
-	case windowkind.Days:
+	case Days:
 		return "days", a.zone.String()
-	case windowkind.Weeks:
+	case Weeks:
 		return "weeks", a.zone.String() + "," + a.firstDay.String()
-	case windowkind.Months:
+	case Months:
 		return "months", a.zone.String()
-	case windowkind.Session:
+	case Session:
 		if s.GapOf != nil {
 			return "session", gapPerRecord
 		}
 		return "session", duration(s.Gap).String()
-	case windowkind.Count:
+	case Count:
 		if s.Length == s.Step {
 			return "count", fmt.Sprint(s.Length)
 		}
 		return "count", fmt.Sprintf("%d,%d", s.Length, s.Step)
-	case windowkind.Global:
+	case Global:
 		return "global", ""
 	}
 	if a.size == a.slide {
@@ -71,8 +66,6 @@ func (a *shape) arguments() (name, args string) {
 
 // Parse is the inverse of Assigner.String. It fails for SessionBy, and for a time zone that
 // time.LoadLocation does not find.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
 func Parse(text string) (Assigner, error) {
 	name, rest, _ := strings.Cut(text, "(")
 	args, closed := strings.CutSuffix(rest, ")")
@@ -108,31 +101,31 @@ func parseKind(name string, parts []string, opts []Option) Assigner {
 	d, n := parseAll(parts, time.ParseDuration), parseAll(parts, strconv.Atoi)
 	switch {
 	case name == "tumbling" && len(d) == 1:
-		return Tumbling(d[0], opts...)
+		return NewSliding(d[0], d[0], opts)
 	case name == "sliding" && len(d) == 2:
-		return Sliding(d[0], d[1], opts...)
+		return NewSliding(d[0], d[1], opts)
 	case name == "cumulative" && len(d) == 2:
-		return Cumulative(d[0], d[1], opts...)
+		return NewCumulative(d[0], d[1], opts)
 	case name == "session" && len(d) == 1:
-		return Session(d[0], opts...)
+		return NewSession(d[0], opts)
 	case name == "count" && (len(n) == 1 || len(n) == 2):
-		return SlidingCount(n[0], n[len(n)-1], opts...)
+		return NewCount(n[0], n[len(n)-1], opts)
 	case name == "global" && len(parts) == 1 && parts[0] == "" && opts == nil:
-		return Global()
+		return NewGlobal()
 	case name == "weeks" && len(parts) == 2:
 		zone, err := time.LoadLocation(parts[0])
 		for day := time.Sunday; err == nil && day <= time.Saturday; day++ {
 			if day.String() == parts[1] {
-				return Weeks(zone, day, opts...)
+				return NewWeeks(zone, day, opts)
 			}
 		}
 	case name == "days" || name == "months":
 		zones := parseAll(parts, time.LoadLocation)
 		if len(zones) == 1 && name == "days" {
-			return Days(zones[0], opts...)
+			return NewDays(zones[0], opts)
 		}
 		if len(zones) == 1 {
-			return Months(zones[0], opts...)
+			return NewMonths(zones[0], opts)
 		}
 	}
 	return Assigner{}

@@ -1,11 +1,12 @@
 //go:build long
 
-package watermark_test
+package splittime_test
 
 import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -72,7 +73,7 @@ func TestOnBatchAllocatesNothing(t *testing.T) {
 	vals, times := make([]click, 256), make([]int64, 256)
 	s.Add("other")
 	n := testing.AllocsPerRun(100, func() {
-		strategy.AssignAll(vals, times)
+		strategyOf(strategy).AssignAll(erased.SliceOf(vals), times)
 		s.OnBatch("0", vals, times, 0)
 		s.Advance()
 	})
@@ -83,11 +84,11 @@ func TestOnBatchAllocatesNothing(t *testing.T) {
 
 func BenchmarkBatch(b *testing.B) {
 	strategy := watermark.Bounded(ms, click.EventTime)
-	s := watermark.NewSplits(strategy)
+	s := newSplits(strategy)
 	vals, times := make([]click, 1024), make([]int64, 1024)
 	b.ReportAllocs()
 	for b.Loop() {
-		strategy.AssignAll(vals, times)
+		strategyOf(strategy).AssignAll(erased.SliceOf(vals), times)
 		s.OnBatch("0", vals, times, 0)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/record")

@@ -1,4 +1,4 @@
-package watermark_test
+package splittime_test
 
 import (
 	"math"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -19,12 +21,27 @@ const ms = time.Millisecond
 // from has the signature of stream.From, to show that T is inferred.
 func from[T any](_ []T, wm ...watermark.Strategy[T]) watermark.Strategy[T] { return wm[0] }
 
-func tracker(t *testing.T, s watermark.Strategy[click]) *watermark.Splits[click] {
+func strategyOf[T any](s watermark.Strategy[T]) *splittime.Strategy {
+	return splittime.Of(splittime.Typed[T](s))
+}
+
+// splits is a tracker that takes clicks.
+type splits struct{ *splittime.Tracker }
+
+func newSplits(s watermark.Strategy[click]) splits {
+	return splits{splittime.NewTracker(*strategyOf(s))}
+}
+
+func (s splits) OnBatch(id string, vals []click, times []int64, wall int64) splittime.Step {
+	return s.Tracker.OnBatch(id, erased.SliceOf(vals), times, wall)
+}
+
+func tracker(t *testing.T, s watermark.Strategy[click]) splits {
 	t.Helper()
-	if s.Err() != nil {
-		t.Fatal(s.Err())
+	if strategyOf(s).Err != nil {
+		t.Fatal(strategyOf(s).Err)
 	}
-	return watermark.NewSplits(s)
+	return newSplits(s)
 }
 
 func clicks(times ...int64) []click {
@@ -36,7 +53,7 @@ func clicks(times ...int64) []click {
 }
 
 // feed passes records one by one and returns the watermark after each.
-func feed(s *watermark.Splits[click], split string, times ...int64) []int64 {
+func feed(s splits, split string, times ...int64) []int64 {
 	var out []int64
 	for _, at := range times {
 		s.OnBatch(split, clicks(at), []int64{at}, 0)
@@ -48,12 +65,14 @@ func feed(s *watermark.Splits[click], split string, times ...int64) []int64 {
 
 func TestInference(t *testing.T) {
 	s := from([]click{}, watermark.Bounded(5*time.Second, click.EventTime))
-	if got := s.Assign(click{7}, 1); got != 7 {
-		t.Errorf("assigned %d", got)
+	times := []int64{1}
+	strategyOf(s).AssignAll(erased.SliceOf(clicks(7)), times)
+	if times[0] != 7 {
+		t.Errorf("assigned %d", times[0])
 	}
 	s = from([]click{}, watermark.Monotonous(click.EventTime).Idle(time.Second).MaxAhead(time.Hour))
-	if s.IdleTimeout() != 1000 || s.Err() != nil {
-		t.Errorf("idle %d, %v", s.IdleTimeout(), s.Err())
+	if strategyOf(s).Idle != 1000 || strategyOf(s).Err != nil {
+		t.Errorf("idle %d, %v", strategyOf(s).Idle, strategyOf(s).Err)
 	}
 }
 
@@ -73,10 +92,9 @@ func TestAssign(t *testing.T) {
 		"zero": {watermark.Strategy[click]{}, []int64{100, 200}},
 	} {
 		vals, times := clicks(3, -1), []int64{100, 200}
-		one := []int64{c.s.Assign(vals[0], 100), c.s.Assign(vals[1], 200)}
-		c.s.AssignAll(vals, times)
-		if !slices.Equal(times, c.want) || !slices.Equal(one, c.want) {
-			t.Errorf("%s: %v and %v, want %v", name, times, one, c.want)
+		strategyOf(c.s).AssignAll(erased.SliceOf(vals), times)
+		if !slices.Equal(times, c.want) {
+			t.Errorf("%s: %v, want %v", name, times, c.want)
 		}
 	}
 }
@@ -93,7 +111,7 @@ func TestInvalidStrategies(t *testing.T) {
 		{watermark.Monotonous(click.EventTime).MaxAhead(-ms), "MaxAhead -1ms"},
 		{watermark.Custom(nil, click.EventTime), "generator function is nil"},
 	} {
-		if err := c.s.Err(); err == nil || !strings.Contains(err.Error(), c.part) {
+		if err := strategyOf(c.s).Err; err == nil || !strings.Contains(err.Error(), c.part) {
 			t.Errorf("error %v, want one that contains %q", err, c.part)
 		}
 	}
@@ -105,7 +123,7 @@ func TestM01MonotonousWithDisorder(t *testing.T) {
 		t.Errorf("watermarks %v", got)
 	}
 	s.OnBatch("0", clicks(6), []int64{6}, 0)
-	if s.Advance() != (watermark.Change{}) {
+	if s.Advance() != (splittime.Change{}) {
 		t.Error("a repeated watermark is forwarded")
 	}
 }
@@ -134,7 +152,7 @@ func TestM03SilentPartition(t *testing.T) {
 	}
 	s.OnBatch("P0", clicks(25), []int64{25}, 0)
 	s.Tick(1000, true)
-	if c := s.Advance(); c != (watermark.Change{Advanced: true}) || s.Watermark() != 24 {
+	if c := s.Advance(); c != (splittime.Change{Advanced: true}) || s.Watermark() != 24 {
 		t.Errorf("after the timeout: %+v, watermark %d", c, s.Watermark())
 	}
 }
@@ -144,14 +162,14 @@ func TestIdleAndBack(t *testing.T) {
 	feed(s, "a", 10)
 	s.Tick(0, true)
 	s.Tick(1000, true)
-	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
+	if c := s.Advance(); c != (splittime.Change{Switched: true}) || !s.Idle() {
 		t.Fatalf("silent: %+v", c)
 	}
 	step := s.OnBatch("a", clicks(20), []int64{20}, 0)
-	if step != (watermark.Step{Taken: 1, Active: true, Forward: true}) {
+	if step != (splittime.Step{Taken: 1, Active: true, Forward: true}) {
 		t.Errorf("first record: %+v", step)
 	}
-	if c := s.Advance(); c != (watermark.Change{Advanced: true}) || s.Watermark() != 19 || s.Idle() {
+	if c := s.Advance(); c != (splittime.Change{Advanced: true}) || s.Watermark() != 19 || s.Idle() {
 		t.Errorf("after it: %+v, %d", c, s.Watermark())
 	}
 }
@@ -160,11 +178,11 @@ func TestM07WithoutSplits(t *testing.T) {
 	s := tracker(t, watermark.Monotonous(click.EventTime).Idle(time.Second))
 	s.Tick(0, true)
 	s.Tick(1000, true)
-	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
+	if c := s.Advance(); c != (splittime.Change{Switched: true}) || !s.Idle() {
 		t.Fatalf("a subtask without splits: %+v", c)
 	}
 	s.Add("a")
-	if c := s.Advance(); c != (watermark.Change{Switched: true}) || s.Idle() {
+	if c := s.Advance(); c != (splittime.Change{Switched: true}) || s.Idle() {
 		t.Errorf("a split was added: %+v", c)
 	}
 	feed(s, "a", 50)
@@ -177,11 +195,11 @@ func TestM07WithoutSplits(t *testing.T) {
 
 func TestUnassignedSubtaskHoldsNoTime(t *testing.T) {
 	s := tracker(t, watermark.Monotonous(click.EventTime))
-	if c := s.Advance(); c != (watermark.Change{}) {
+	if c := s.Advance(); c != (splittime.Change{}) {
 		t.Fatalf("a subtask that may be about to get a split: %+v", c)
 	}
 	s.Unassigned()
-	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
+	if c := s.Advance(); c != (splittime.Change{Switched: true}) || !s.Idle() {
 		t.Fatalf("a subtask without splits: %+v", c)
 	}
 	s.Add("a")
@@ -200,19 +218,19 @@ func TestWaiting(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		strategy watermark.Strategy[click]
-		then     func(*watermark.Splits[click])
+		then     func(splits)
 		want     time.Duration
 	}{
-		{"nothing happens", timed, func(*watermark.Splits[click]) {}, 2 * time.Second},
-		{"it gets none", timed, (*watermark.Splits[click]).Unassigned, 0},
-		{"it gets one", timed, func(s *watermark.Splits[click]) { s.Add("a") }, 0},
-		{"the one it had is finished, and was silent", timed, func(s *watermark.Splits[click]) {
+		{"nothing happens", timed, func(splits) {}, 2 * time.Second},
+		{"it gets none", timed, (splits).Unassigned, 0},
+		{"it gets one", timed, func(s splits) { s.Add("a") }, 0},
+		{"the one it had is finished, and was silent", timed, func(s splits) {
 			s.Add("a")
 			s.Tick(1000, true)
 			s.Tick(2000, true)
 			s.Release("a")
 		}, 0},
-		{"there is no event time", timed.TimestampsOnly(), func(*watermark.Splits[click]) {}, 0},
+		{"there is no event time", watermark.Strategy[click]{}, func(splits) {}, 0},
 	} {
 		s := tracker(t, c.strategy)
 		for _, now := range []int64{0, 1000, 2000} {
@@ -267,7 +285,7 @@ func TestM10SplitRegisteredBeforeItsFirstRecord(t *testing.T) {
 		t.Errorf("watermarks %v", got)
 	}
 	s.Release("1")
-	if c := s.Advance(); c != (watermark.Change{Advanced: true}) || s.Watermark() != 109 {
+	if c := s.Advance(); c != (splittime.Change{Advanced: true}) || s.Watermark() != 109 {
 		t.Errorf("split 1 is finished: %+v, watermark %d", c, s.Watermark())
 	}
 	s.Add("2")

@@ -1,12 +1,13 @@
-package watermark_test
+package splittime_test
 
 import (
 	"testing"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/watermark"
 )
 
-func want(t *testing.T, what string, c *watermark.Combiner, mark int64, idle bool) {
+func want(t *testing.T, what string, c *splittime.Combiner, mark int64, idle bool) {
 	t.Helper()
 	if c.Watermark() != mark || c.Idle() != idle {
 		t.Errorf("%s: watermark %d, idle %v; want %d, %v", what, c.Watermark(), c.Idle(), mark, idle)
@@ -14,15 +15,15 @@ func want(t *testing.T, what string, c *watermark.Combiner, mark int64, idle boo
 }
 
 func TestMinimumOverChannels(t *testing.T) {
-	c := watermark.NewCombiner(2)
-	if ch := c.Advance(0, 10); ch != (watermark.Change{}) {
+	c := splittime.NewCombiner(2)
+	if ch := c.Advance(0, 10); ch != (splittime.Change{}) {
 		t.Errorf("one of two channels has a watermark: %+v", ch)
 	}
 	want(t, "one of two", c, watermark.None, false)
-	if ch := c.Advance(1, 7); ch != (watermark.Change{Advanced: true}) {
+	if ch := c.Advance(1, 7); ch != (splittime.Change{Advanced: true}) {
 		t.Errorf("%+v", ch)
 	}
-	if ch := c.Advance(1, 5); ch != (watermark.Change{}) {
+	if ch := c.Advance(1, 5); ch != (splittime.Change{}) {
 		t.Errorf("a watermark that falls: %+v", ch)
 	}
 	want(t, "both", c, 7, false)
@@ -30,7 +31,7 @@ func TestMinimumOverChannels(t *testing.T) {
 
 func TestM06FinishedAndIdle(t *testing.T) {
 	for _, finishFirst := range []bool{true, false} {
-		c := watermark.NewCombiner(2)
+		c := splittime.NewCombiner(2)
 		c.Advance(0, 0)
 		if finishFirst {
 			c.Ended(0)
@@ -42,13 +43,13 @@ func TestM06FinishedAndIdle(t *testing.T) {
 			c.Ended(0)
 		}
 		want(t, "A ended, B idle", c, 20, true)
-		if ch := c.SetActive(1); ch != (watermark.Change{Switched: true}) {
+		if ch := c.SetActive(1); ch != (splittime.Change{Switched: true}) {
 			t.Errorf("B returns: %+v", ch)
 		}
 		want(t, "B active", c, 20, false)
 		c.Advance(1, 30)
 		want(t, "B at 30", c, 30, false)
-		if ch := c.Ended(1); ch != (watermark.Change{Advanced: true}) {
+		if ch := c.Ended(1); ch != (splittime.Change{Advanced: true}) {
 			t.Errorf("B ended: %+v", ch)
 		}
 		want(t, "all ended", c, watermark.End, false)
@@ -56,7 +57,7 @@ func TestM06FinishedAndIdle(t *testing.T) {
 }
 
 func TestM06MaximumWatermarkIsEnd(t *testing.T) {
-	c := watermark.NewCombiner(2)
+	c := splittime.NewCombiner(2)
 	c.Advance(1, 20)
 	c.SetIdle(1)
 	c.Advance(0, watermark.End)
@@ -64,18 +65,18 @@ func TestM06MaximumWatermarkIsEnd(t *testing.T) {
 }
 
 func TestM07IdleThenEnd(t *testing.T) {
-	c := watermark.NewCombiner(1)
+	c := splittime.NewCombiner(1)
 	c.Advance(0, 1)
 	c.SetIdle(0)
 	want(t, "idle", c, 1, true)
-	if ch := c.Ended(0); ch != (watermark.Change{Advanced: true, Switched: true}) {
+	if ch := c.Ended(0); ch != (splittime.Change{Advanced: true, Switched: true}) {
 		t.Errorf("%+v", ch)
 	}
 	want(t, "ended", c, watermark.End, false)
 }
 
 func TestM09IdleChannelComesBackBehind(t *testing.T) {
-	c := watermark.NewCombiner(2)
+	c := splittime.NewCombiner(2)
 	c.SetIdle(1)
 	c.Advance(0, 10)
 	want(t, "A at 10", c, 10, false)
@@ -93,7 +94,7 @@ func TestM09IdleChannelComesBackBehind(t *testing.T) {
 }
 
 func TestM14UnionWithItself(t *testing.T) {
-	c := watermark.NewCombiner(2)
+	c := splittime.NewCombiner(2)
 	c.Advance(0, 9)
 	want(t, "first edge", c, watermark.None, false)
 	c.Advance(1, 9)
@@ -104,7 +105,7 @@ func TestM14UnionWithItself(t *testing.T) {
 }
 
 func TestM15OneSourceEnded(t *testing.T) {
-	c := watermark.NewCombiner(2)
+	c := splittime.NewCombiner(2)
 	c.Advance(0, 0)
 	c.Ended(0)
 	if ch := c.Advance(1, 11); !ch.Advanced {
@@ -114,16 +115,16 @@ func TestM15OneSourceEnded(t *testing.T) {
 }
 
 func TestAllIdleFlushesTheFurthest(t *testing.T) {
-	c := watermark.NewCombiner(2)
+	c := splittime.NewCombiner(2)
 	c.Advance(0, 10)
 	c.Advance(1, 20)
 	c.SetIdle(1)
-	if ch := c.SetIdle(0); ch != (watermark.Change{Advanced: true, Switched: true}) {
+	if ch := c.SetIdle(0); ch != (splittime.Change{Advanced: true, Switched: true}) {
 		t.Errorf("the channel that held back event time becomes idle last: %+v", ch)
 	}
 	want(t, "all idle", c, 20, true)
 
-	c = watermark.NewCombiner(2)
+	c = splittime.NewCombiner(2)
 	c.Advance(0, 10)
 	c.Advance(1, 20)
 	c.SetIdle(0)
@@ -133,7 +134,7 @@ func TestAllIdleFlushesTheFurthest(t *testing.T) {
 
 // The last channel to become idle had not caught up, so it was not holding back event time.
 func TestLaggingChannelDoesNotFlushWhenIdle(t *testing.T) {
-	c := watermark.NewCombiner(3)
+	c := splittime.NewCombiner(3)
 	c.Advance(0, 10)
 	c.SetIdle(1)
 	c.Advance(2, 20)

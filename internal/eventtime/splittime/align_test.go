@@ -1,4 +1,4 @@
-package watermark_test
+package splittime_test
 
 import (
 	"reflect"
@@ -6,17 +6,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/watermark"
 )
 
 func TestAlignOptions(t *testing.T) {
 	s := watermark.Bounded[int](0, nil)
-	got := s.Align("g", 3*time.Second).Alignment()
-	if want := (watermark.Alignment{Group: "g", Drift: 3000, Interval: 1000}); got != want {
+	got := strategyOf(s.Align("g", 3*time.Second)).Alignment
+	if want := (splittime.Alignment{Group: "g", Drift: 3000, Interval: 1000}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	got = s.Align("g", 0).AlignInterval(20 * time.Millisecond).AlignUnalignedSplits().Alignment()
-	if want := (watermark.Alignment{Group: "g", Interval: 20, UnalignedSplits: true}); got != want {
+	got = strategyOf(s.Align("g", 0).AlignInterval(20 * time.Millisecond).AlignUnalignedSplits()).Alignment
+	if want := (splittime.Alignment{Group: "g", Interval: 20, UnalignedSplits: true}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	for part, s := range map[string]watermark.Strategy[int]{
@@ -25,15 +26,15 @@ func TestAlignOptions(t *testing.T) {
 		"makes no watermarks": watermark.Strategy[int]{}.Align("g", time.Second),
 		"must be positive":    s.Align("g", time.Second).AlignInterval(0),
 	} {
-		if err := s.Err(); err == nil || !strings.Contains(err.Error(), part) {
+		if err := strategyOf(s).Err; err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("got %v, want %q", err, part)
 		}
 	}
 }
 
 func TestAlignSplits(t *testing.T) {
-	s := watermark.NewSplits(watermark.Monotonous[int](nil).Idle(100 * time.Millisecond))
-	at := func(id string, ms int64) { s.OnBatch(id, []int{0}, []int64{ms}, 0) }
+	s := newSplits(watermark.Monotonous[click](nil).Idle(100 * time.Millisecond))
+	at := func(id string, ms int64) { s.OnBatch(id, clicks(0), []int64{ms}, 0) }
 	want := func(what string, limit int64, pause, resume []string) {
 		t.Helper()
 		s.Advance()
@@ -67,10 +68,10 @@ func TestAlignSplits(t *testing.T) {
 
 // A split that passes the limit is not read on until the next interval.
 func TestSplitBeyondTheLimitIsForwarded(t *testing.T) {
-	s := watermark.NewSplits(watermark.Monotonous[int](nil))
+	s := newSplits(watermark.Monotonous[click](nil))
 	want := func(what string, ms int64, forward bool) {
 		t.Helper()
-		if got := s.OnBatch("a", []int{0}, []int64{ms}, 0); got.Forward != forward {
+		if got := s.OnBatch("a", clicks(0), []int64{ms}, 0); got.Forward != forward {
 			t.Errorf("%s: got %+v, want Forward %v", what, got, forward)
 		}
 	}

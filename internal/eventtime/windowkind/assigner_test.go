@@ -1,4 +1,4 @@
-package window_test
+package windowkind_test
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/window"
 )
 
@@ -51,10 +52,10 @@ func TestW04GapsBetweenWindows(t *testing.T) {
 		if got := windows(t, a, ts); !slices.Equal(got, want) {
 			t.Errorf("%d: %v, want %v", ts, got, want)
 		}
-		if s, ok := a.Slice(ts); ok != (want != nil) || ok && s != want[0] {
+		if s, ok := windowkind.Assigner(a).Slice(ts); ok != (want != nil) || ok && s != want[0] {
 			t.Errorf("%d: slice %v, %v", ts, s, ok)
 		}
-		if a.Check(ts) != nil || want == nil && a.Late(ts, math.MaxInt64, 0) {
+		if windowkind.Assigner(a).Check(ts) != nil || want == nil && windowkind.Assigner(a).Late(ts, math.MaxInt64, 0) {
 			t.Errorf("%d: in a gap is neither an error nor late", ts)
 		}
 	}
@@ -75,10 +76,10 @@ func TestW05FarFromAlignment(t *testing.T) {
 func TestW05LimitsAreErrors(t *testing.T) {
 	a := window.Tumbling(10 * ms)
 	for _, ts := range []int64{math.MaxInt64 - 1, math.MaxInt64, math.MinInt64 + 1} {
-		if err := a.Check(ts); !errors.Is(err, window.ErrOutOfRange) {
+		if err := windowkind.Assigner(a).Check(ts); !errors.Is(err, window.ErrOutOfRange) {
 			t.Errorf("%d: %v, want ErrOutOfRange", ts, err)
 		}
-		if s, ok := a.Slice(ts); ok {
+		if s, ok := windowkind.Assigner(a).Slice(ts); ok {
 			t.Errorf("%d: slice %v", ts, s)
 		}
 		if got := windows(t, a, ts); got != nil {
@@ -96,28 +97,28 @@ func TestW06EndIsExclusive(t *testing.T) {
 	if first.MaxTimestamp() != 9 || second.MaxTimestamp() != 19 {
 		t.Errorf("max timestamps %d, %d", first.MaxTimestamp(), second.MaxTimestamp())
 	}
-	if a.Late(9, 8, 0) || !a.Late(9, 9, 0) {
+	if windowkind.Assigner(a).Late(9, 8, 0) || !windowkind.Assigner(a).Late(9, 9, 0) {
 		t.Error("[0,10) is complete at watermark 9, not at 8")
 	}
 }
 
 func TestW15LatenessEndsAtCleanup(t *testing.T) {
 	a := window.Tumbling(10 * ms)
-	if a.Late(1, 13, 5) || !a.Late(1, 14, 5) {
+	if windowkind.Assigner(a).Late(1, 13, 5) || !windowkind.Assigner(a).Late(1, 14, 5) {
 		t.Error("with lateness 5, [0,10) expires at watermark 14")
 	}
-	if got := (window.Span{0, 10}).Expiry(math.MaxInt64); got != math.MaxInt64 {
+	if got := windowkind.Expiry(10, math.MaxInt64); got != math.MaxInt64 {
 		t.Errorf("expiry with endless lateness: %d", got)
 	}
 }
 
 func TestW23HugeJump(t *testing.T) {
 	a := window.Tumbling(time.Second)
-	if end, ok := a.EndAfter(1600000000000, 1000); !ok || end != 1600000001000 {
+	if end, ok := windowkind.Assigner(a).EndAfter(1600000000000, 1000); !ok || end != 1600000001000 {
 		t.Errorf("%d, %v", end, ok)
 	}
 	s := window.Sliding(time.Hour, ms)
-	if end, ok := s.EndAfter(0, 1_000_000); !ok || end != 1_000_001 {
+	if end, ok := windowkind.Assigner(s).EndAfter(0, 1_000_000); !ok || end != 1_000_001 {
 		t.Errorf("%d, %v", end, ok)
 	}
 }
@@ -148,10 +149,10 @@ func TestW24FixedOffsetDays(t *testing.T) {
 
 func TestW27NoTimestamp(t *testing.T) {
 	a := window.Tumbling(10 * ms)
-	if err := a.Check(math.MinInt64); !errors.Is(err, window.ErrNoTimestamp) {
+	if err := windowkind.Assigner(a).Check(math.MinInt64); !errors.Is(err, window.ErrNoTimestamp) {
 		t.Errorf("%v", err)
 	}
-	if _, ok := a.Slice(math.MinInt64); ok {
+	if _, ok := windowkind.Assigner(a).Slice(math.MinInt64); ok {
 		t.Error("a window at the start of time")
 	}
 }
@@ -223,14 +224,14 @@ func compare(t *testing.T, a window.Assigner, ts int64) {
 	if got := windows(t, a, ts); !slices.Equal(got, want) {
 		t.Fatalf("%v, %d: %v, want %v", a, ts, got, want)
 	}
-	s, ok := a.Slice(ts)
+	s, ok := windowkind.Assigner(a).Slice(ts)
 	if ok != (len(want) > 0) {
 		t.Fatalf("%v, %d: slice %v %v, windows %v", a, ts, s, ok, want)
 	}
 	if !ok {
 		return
 	}
-	if !s.Contains(ts) {
+	if !window.Span(s).Contains(ts) {
 		t.Fatalf("%v: slice %v does not contain %d", a, s, ts)
 	}
 	for _, edge := range []int64{s.Start, s.End - 1} {
@@ -240,21 +241,21 @@ func compare(t *testing.T, a window.Assigner, ts int64) {
 	}
 	for after := want[0].End - 2; after <= want[len(want)-1].End; after++ {
 		i := slices.IndexFunc(want, func(w window.Span) bool { return w.End > after })
-		end, ok := a.EndAfter(ts, after)
+		end, ok := windowkind.Assigner(a).EndAfter(ts, after)
 		if ok != (i >= 0) || ok && end != want[i].End {
 			t.Fatalf("%v: end of %d after %d: %d %v, windows %v", a, ts, after, end, ok, want)
 		}
 	}
 	count := map[int64]bool{}
 	for at := want[0].Start; at < want[0].End; at++ {
-		start, ok := a.SliceStart(at)
+		start, ok := windowkind.Assigner(a).SliceStart(at)
 		if !ok || start < want[0].Start {
 			t.Fatalf("%v: slice of %d begins at %d, before %v", a, at, start, want[0])
 		}
 		count[start] = true
 	}
-	if len(count) != a.MaxSlices() {
-		t.Fatalf("%v: %d slices in a window, want %d", a, len(count), a.MaxSlices())
+	if len(count) != windowkind.Assigner(a).MaxSlices() {
+		t.Fatalf("%v: %d slices in a window, want %d", a, len(count), windowkind.Assigner(a).MaxSlices())
 	}
 }
 
@@ -269,20 +270,20 @@ func FuzzSlice(f *testing.F) {
 		if a.Err() != nil {
 			return
 		}
-		s, ok := a.Slice(ts)
-		if a.Check(ts) != nil && ok || ok && !s.Contains(ts) {
-			t.Fatalf("%v, %d: slice %v %v, %v", a, ts, s, ok, a.Check(ts))
+		s, ok := windowkind.Assigner(a).Slice(ts)
+		if windowkind.Assigner(a).Check(ts) != nil && ok || ok && !window.Span(s).Contains(ts) {
+			t.Fatalf("%v, %d: slice %v %v, %v", a, ts, s, ok, windowkind.Assigner(a).Check(ts))
 		}
 		if into, cut := (s.Start-a.Offset())%a.Slide(), a.Size()%a.Slide(); ok && into != 0 && into != cut && into+a.Slide() != cut {
 			t.Fatalf("%v, %d: slice %v is not aligned", a, ts, s)
 		}
-		first, ok1 := a.FirstEnd(ts)
-		last, ok2 := a.LastEnd(ts)
+		first, ok1 := windowkind.Assigner(a).FirstEnd(ts)
+		last, ok2 := windowkind.Assigner(a).LastEnd(ts)
 		if ok != ok1 || ok != ok2 {
 			t.Fatalf("%v, %d: slice %v, ends %v %v", a, ts, ok, ok1, ok2)
 		}
-		if ok && (first > last || !a.Ending(first).Contains(ts) || !a.Ending(last).Contains(ts) ||
-			s.Start < a.Ending(last).Start || s.End > first) {
+		if ok && (first > last || !window.Span(windowkind.Assigner(a).Ending(first)).Contains(ts) || !window.Span(windowkind.Assigner(a).Ending(last)).Contains(ts) ||
+			s.Start < windowkind.Assigner(a).Ending(last).Start || s.End > first) {
 			t.Fatalf("%v, %d: slice %v, ends %d and %d", a, ts, s, first, last)
 		}
 	})
@@ -292,7 +293,7 @@ func BenchmarkSlice(b *testing.B) {
 	a := window.Sliding(time.Minute, time.Second)
 	var sum int64
 	for i := range b.N {
-		s, _ := a.Slice(int64(i) * 7)
+		s, _ := windowkind.Assigner(a).Slice(int64(i) * 7)
 		sum += s.Start
 	}
 	_ = sum

@@ -1,9 +1,7 @@
-package window
+package windowkind
 
 import (
 	"time"
-
-	"github.com/weirstream/weir/internal/eventtime/windowkind"
 )
 
 // This file computes the bounds of the windows that are neither tumbling nor sliding.
@@ -13,15 +11,15 @@ const otherLimit = 1 << 52
 
 // inOtherRange reports whether the windows are of such a kind and can hold ts.
 func (a *shape) inOtherRange(ts int64) bool {
-	return a.spec.Kind != windowkind.Periodic && -otherLimit <= ts && ts <= otherLimit
+	return a.spec.Kind != Periodic && -otherLimit <= ts && ts <= otherLimit
 }
 
 // otherSlice implements Assigner.Slice.
 func (a *shape) otherSlice(ts int64) (Span, bool) {
 	switch {
 	case !a.inOtherRange(ts):
-	case a.spec.Kind == windowkind.Cumulative:
-		start := floorTo(ts, a.slide, a.offset)
+	case a.spec.Kind == Cumulative:
+		start := FloorTo(ts, a.slide, a.offset)
 		return Span{start, start + a.slide}, true
 	case a.zone != nil:
 		return a.calendarWindow(ts), true
@@ -32,8 +30,8 @@ func (a *shape) otherSlice(ts int64) (Span, bool) {
 // otherEnds implements ends.
 func (a *shape) otherEnds(ts int64) (first, last int64, ok bool) {
 	slice, ok := a.otherSlice(ts)
-	if ok && a.spec.Kind == windowkind.Cumulative {
-		return slice.End, floorTo(ts, a.size, a.offset) + a.size, true
+	if ok && a.spec.Kind == Cumulative {
+		return slice.End, FloorTo(ts, a.size, a.offset) + a.size, true
 	}
 	return slice.End, slice.End, ok
 }
@@ -41,16 +39,16 @@ func (a *shape) otherEnds(ts int64) (first, last int64, ok bool) {
 // otherEnding implements Assigner.Ending.
 func (a *shape) otherEnding(end int64) Span {
 	switch {
-	case a.spec.Kind == windowkind.Cumulative:
-		return Span{floorTo(end-1, a.size, a.offset), end}
+	case a.spec.Kind == Cumulative:
+		return Span{FloorTo(end-1, a.size, a.offset), end}
 	case a.zone != nil:
 		return a.calendarWindow(end - 1)
 	}
 	return Span{end, end}
 }
 
-// floorTo returns the latest time at or before ts that is offset plus a multiple of step.
-func floorTo(ts, step, offset int64) int64 {
+// FloorTo returns the latest time at or before ts that is offset plus a multiple of step.
+func FloorTo(ts, step, offset int64) int64 {
 	into := (ts - offset) % step
 	if into < 0 {
 		into += step
@@ -66,10 +64,10 @@ func (a *shape) calendarWindow(ts int64) Span {
 	year, month, day := wall.Date()
 	months, days := 0, 1
 	switch a.spec.Kind {
-	case windowkind.Weeks:
+	case Weeks:
 		day -= int(wall.Weekday()-a.firstDay+7) % 7
 		days = 7
-	case windowkind.Months:
+	case Months:
 		day, months, days = 1, 1, 0
 	}
 	date := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
