@@ -624,7 +624,7 @@ step_flink_shop() {
 # Compares sessions, the inner interval join, patterns and the Nexmark queries with Apache Flink.
 step_flink_parity() {
   need java default-jdk-headless javac default-jdk-headless mvn maven
-  WEIR_FLINK_PARITY=1 go -C bench test -count=1 -timeout 20m ./parity
+  WEIR_FLINK_PARITY=1 go -C bench test -count=1 -timeout 20m ./peers/parity
   HEAP=-Xmx1g go -C bench run ./nexmark -compare -events 300000 # The rates of so few events mean nothing.
 }
 

@@ -47,12 +47,12 @@
 # topic; see peers.sh. KAFKA_RECORDS is the number of records.
 #
 # plain compares the CPU time and the memory of jobs with checkpoints with those of the loops of
-# bench/plain, and fails unless the sums are equal. RECORDS and KEYS replace the sizes of every job.
+# bench/peers/plain, and fails unless the sums are equal. RECORDS and KEYS replace the sizes of every job.
 #
-# live compares the delay and the CPU time of jobs that keep up with a topic; see live/doc.go for its rows and flags.
+# live compares the delay and the CPU time of jobs that keep up with a topic; see runtime/live/doc.go for its rows and flags.
 # DURATION is the number of seconds that each run is measured (default 60), and PAIRS is 3 by default.
 #
-# downtime alternates the pauses of bench/downtime, which gets the flags, with those of Flink on RocksDB. It prints a line
+# downtime alternates the pauses of bench/runtime/downtime, which gets the flags, with those of Flink on RocksDB. It prints a line
 # for each event. KEYS is the number of keys (default 4 million), and PAIRS is 3 by default.
 #
 # cores compares Weir on one core with Weir on more; see cores.sh.
@@ -99,7 +99,7 @@ anchor() { sed -n "s/.*$1=\([0-9.]*\).*/\1/p" | tail -1; } # NAME
 
 # build builds a benchmark as deploy/Dockerfile builds a job.
 build_flags=(-trimpath -tags timetzdata -ldflags=-w)
-build() { CGO_ENABLED=0 go build "${build_flags[@]}" -o "$bin/$1" "./$1"; } # NAME
+build() { CGO_ENABLED=0 go build "${build_flags[@]}" -o "$bin/${1##*/}" "./$1"; } # FOLDER
 
 # start_broker starts a broker, unless one is running.
 start_broker() {
@@ -126,7 +126,7 @@ kafka_pair() { # JOB RECORDS KEYS
   start_kafka "$2" "$3"
   local b0 b1 b2 flink weir
   b0=$(broker_ms)
-  flink=$(HEAP=${HEAP:--Xms2g -Xmx2g} ./flink/run.sh "$1" "$2" "$3" 2 "$KAFKA" 2>/dev/null)
+  flink=$(HEAP=${HEAP:--Xms2g -Xmx2g} ./peers/flink/run.sh "$1" "$2" "$3" 2 "$KAFKA" 2>/dev/null)
   b1=$(broker_ms)
   weir=$("$bin/rate" -job "$1" -records "$2" -keys "$3" -parallelism 2 -bootstrap-servers "$KAFKA" -json | tail -1)
   b2=$(broker_ms)
@@ -145,7 +145,7 @@ row() { # JOB KEYS BASELINE BASELINE_RATE WEIR_RATE
 pair() { # JOB RECORDS KEYS
   local flink rate parallelism=(2)
   [[ $1 != @(profile|history|bigmap) ]] || parallelism=() # These Flink jobs always have parallelism 2.
-  flink=$(./flink/run.sh "$@" "${parallelism[@]}" 2>/dev/null | anchor rate)
+  flink=$(./peers/flink/run.sh "$@" "${parallelism[@]}" 2>/dev/null | anchor rate)
   # Weir needs more records for several seconds of steady state. The maps of bigmap would be larger.
   rate=$(weir records_per_second "$1" "$(($2 * $([ "$1" = bigmap ] && echo 1 || echo "${SCALE:-2}")))" "$3")
   row "$1" "$3" Flink "$flink" "$rate"
@@ -155,7 +155,7 @@ compare_timely() {
   local job keys timely rate
   for job in keyed tumbling; do
     for keys in 1000000 1000; do
-      timely=$(./timely/run.sh $job 100000000 $keys 2 | anchor rate)
+      timely=$(./peers/timely/run.sh $job 100000000 $keys 2 | anchor rate)
       rate=$(weir records_per_second $job 100000000 $keys)
       row $job $keys timely "$timely" "$rate"
     done
@@ -185,7 +185,7 @@ state_pair() { # KEYS DIST CHECKPOINT_MS
   local limit=${LIMIT:-4294967296} n=${UPDATES:-6000000} flink weir fp wp every=() m=$((1 << 20))
   local heap=$((limit / 4 / m))m
   flink=$(DIST=$2 VALUE=100 FILL=1 HEAP=${HEAP:--Xms$heap -Xmx$heap} MANAGED=${MANAGED:-$((limit / 2 / m))mb} \
-    ./limited.sh "$limit" ./flink/run.sh keyed "$n" "$1" 2 rocksdb "$3" 2>"$bin/log" || true)
+    ./limited.sh "$limit" ./peers/flink/run.sh keyed "$n" "$1" 2 rocksdb "$3" 2>"$bin/log" || true)
   fp=$(peak)
   [ "$3" = 0 ] || every=(-checkpoint-interval "$3ms")
   weir=$(./limited.sh "$limit" "$bin/rate" -job keyed -value-bytes 100 -fill -records "$n" -keys "$1" -dist "$2" -parallelism 2 \
@@ -240,7 +240,7 @@ orders_pair() { # JOB
   n=${RECORDS:-$n} k=${KEYS:-$k}
   mkdir "$bin/flink"
   flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" MANAGED=256mb \
-    ./flink/run.sh "orders-$1" "$n" "$k" rocksdb "$limit" 2>"$bin/log") || cat "$bin/log" >&2
+    ./peers/flink/run.sh "orders-$1" "$n" "$k" rocksdb "$limit" 2>"$bin/log") || cat "$bin/log" >&2
   rm -rf "$bin/flink"
   weir=$("$bin/orders" -job "$1" -records "$n" -keys "$k" -backend lsm -memory 256mb -limit "${limit}s") || true
   sums=$(compare_sums "$1" "$n" "$k" "$flink" "$weir") || status=1
@@ -261,7 +261,7 @@ compare_budget() { # [SHARE ...]
       [ "$(anchor sum <<< "$weir")" = "$(anchor sum <<< "$heap")" ] || { printf 'the sums differ:\n%s\n%s\n' "$heap" "$weir" >&2; return 1; }
       mkdir "$bin/flink"
       flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" MANAGED=${memory}mb \
-        ./flink/run.sh orders-join "$n" 100000 rocksdb "${TIME_LIMIT:-60}" 2>"$bin/log") || { cat "$bin/log" >&2; return 1; }
+        ./peers/flink/run.sh orders-join "$n" 100000 rocksdb "${TIME_LIMIT:-60}" 2>"$bin/log") || { cat "$bin/log" >&2; return 1; }
       rm -rf "$bin/flink"
       awk -v s="$share" -v m="$memory" -v h="$(anchor rate <<< "$heap")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" -v f="$(anchor rate <<< "$flink")" \
         'BEGIN { printf "| %d %% | %d | %.2f | %.2f | %.2f | %d | %.3f | %.0f× |\n", s, m, h/1e6, w/1e6, w/h, rss, f/1e6, w/f }'
@@ -287,7 +287,7 @@ compare_tables() { # [MODE ...]
   printf '| Flink SQL | Flink M/s | Weir M/s | ratio | CPU µs/record Flink / Weir | Weir peak resident MB |\n|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-1}"); do
     for mode; do
-      flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin" ./flink/run.sh tables "$k" "$n" "$mode")
+      flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin" ./peers/flink/run.sh tables "$k" "$n" "$mode")
       weir=$("$bin/tables" -orders "$k" -changes "$n")
       [ "$(anchor digest <<< "$flink")" = "$(anchor digest <<< "$weir")" ] || { echo "the results differ: Flink $flink, Weir $weir" >&2; return 1; }
       awk -v m="$mode" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" \
@@ -298,8 +298,8 @@ compare_tables() { # [MODE ...]
 }
 
 compare_live() { # [FLAG ...] [ROW ...]
-  local flags=(-compare -pairs "${PAIRS:-3}" -for "${DURATION:-60}s" -flink ./flink/run.sh)
-  build live
+  local flags=(-compare -pairs "${PAIRS:-3}" -for "${DURATION:-60}s" -flink ./peers/flink/run.sh)
+  build runtime/live
   start_broker
   [ -z "$broker" ] || flags+=(-broker-pid "$(cat "$broker"/node-1/pid)")
   "$bin/live" -servers "$KAFKA" "${flags[@]}" "$@"
@@ -307,11 +307,11 @@ compare_live() { # [FLAG ...] [ROW ...]
 
 compare_downtime() { # [FLAG ...]
   local keys=${KEYS:-4000000}
-  build downtime
+  build runtime/downtime
   for _ in $(seq "${PAIRS:-3}"); do
     mkdir "$bin/flink"
     HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" \
-      ./flink/run.sh downtime values "$keys" rocksdb 2>"$bin/log" || { cat "$bin/log" >&2; return 1; }
+      ./peers/flink/run.sh downtime values "$keys" rocksdb 2>"$bin/log" || { cat "$bin/log" >&2; return 1; }
     rm -rf "$bin/flink"
     "$bin/downtime" -keys "$keys" -local-copy -events error,move,rescale,edit "$@"
   done

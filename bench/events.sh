@@ -12,7 +12,7 @@ compare_events() { # [BACKEND ...]
   printf '| backend | Flink M/s | Weir M/s | ratio | Weir peak resident MB | CPU µs/event: Flink, Weir, its broker |\n|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-3}"); do
     mkdir "$bin/flink"
-    flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" ./flink/run.sh events "$n" "$KAFKA" hashmap 2>"$bin/log") || { cat "$bin/log" >&2; return 1; }
+    flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" ./peers/flink/run.sh events "$n" "$KAFKA" hashmap 2>"$bin/log") || { cat "$bin/log" >&2; return 1; }
     rm -rf "$bin/flink"
     for backend; do
       before=$(broker_ms)

@@ -12,7 +12,7 @@ quotient() { awk -v a="$1" -v b="$2" 'BEGIN { print a / b }'; } # DIVIDEND DIVIS
 streams_row() { # SHUFFLE RECORDS KEYS
   local streams weir cold rate
   for _ in $(seq "${PAIRS:-3}"); do
-    streams=$(SHUFFLE=$1 ./streams/run.sh kafka-window "$2" "$3" "$KAFKA") || { echo "Kafka Streams failed: $streams" >&2; return 1; }
+    streams=$(SHUFFLE=$1 ./peers/streams/run.sh kafka-window "$2" "$3" "$KAFKA") || { echo "Kafka Streams failed: $streams" >&2; return 1; }
     weir=$("$bin/rate" -job kafka-window -records "$2" -keys "$3" -parallelism 2 -bootstrap-servers "$KAFKA" -json | tail -1)
     cold=$(head -1 <<< "$streams" | anchor rate) rate=$(anchor rate <<< "$streams")
     echo "$(quotient "$(json records_per_second <<< "$weir")" "$rate") $cold $rate $(json records_per_second <<< "$weir")" \
@@ -47,7 +47,7 @@ plain_workload() { # JOB
   esac
 }
 
-# plain_weir prints a line like that of bench/plain.
+# plain_weir prints a line like that of bench/peers/plain.
 plain_weir() { # JOB RECORDS KEYS
   local result
   [[ $1 == @(profile|tumbling) ]] || { "$bin/orders" -job "$1" -records "$2" -keys "$3" -backend heap; return; }
@@ -75,7 +75,7 @@ compare_plain() { # [JOB ...]
   local job
   [ $# -gt 0 ] || set -- totals join sessions buffer pattern index profile tumbling
   build orders
-  build plain
+  build peers/plain
   printf '| job | records | keys | CPU ns/record loop / Weir | ratio | range | peak resident MB loop / Weir | sum |\n|---|---|---|---|---|---|---|---|\n'
   for job; do plain_row "$job"; done
 }

@@ -35,12 +35,12 @@ production_workload() { # JOB
 run_baseline() { # JOB RECORDS KEYS
   local heap=5g arguments=("orders-$1" "$2" "$3" hashmap)
   case $1 in
-    tumbling*)        ./timely/run.sh tumbling "$2" "$3" 2; return ;;
+    tumbling*)        ./peers/timely/run.sh tumbling "$2" "$3" 2; return ;;
     profile | bigmap) arguments=("$@" 5000) ;;
     kafka-*)          heap=2g arguments=("$@" 2 "$KAFKA") ;;
   esac
   mkdir "$bin/flink"
-  HEAP="${HEAP:--Xms$heap -Xmx$heap} -Djava.io.tmpdir=$bin/flink" ./flink/run.sh "${arguments[@]}" 2>"$bin/log" || { cat "$bin/log" >&2; return 1; }
+  HEAP="${HEAP:--Xms$heap -Xmx$heap} -Djava.io.tmpdir=$bin/flink" ./peers/flink/run.sh "${arguments[@]}" 2>"$bin/log" || { cat "$bin/log" >&2; return 1; }
   rm -rf "$bin/flink"
 }
 

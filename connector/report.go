@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // SkippedCounter is the name of the counter of the records that a connector skips. The job logs a

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/runner/embedded"
 )

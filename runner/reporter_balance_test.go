@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/health"
 )
 
 func TestClosingSummaryHasTheBalanceIfItExplainsSomething(t *testing.T) {

@@ -1,7 +1,7 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/function"

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // balance describes what each operator has done with its records, for the message of a failed test. It is empty unless

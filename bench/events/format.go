@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/bench/codecs/eventpb"
+	"github.com/weirstream/weir/bench/internal/eventpb"
 	"github.com/weirstream/weir/bench/internal/events"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/codec/protobuf"

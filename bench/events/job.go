@@ -19,7 +19,7 @@ type row struct {
 	Sum int64  `json:"sum"`
 }
 
-// pipeline is the job. ../flink/src/main/java/anchor/Events.java and ProtobufEvents.java must do the same.
+// pipeline is the job. ../peers/flink/src/main/java/anchor/Events.java and ProtobufEvents.java must do the same.
 type pipeline struct {
 	servers string
 	// in is the input topic, and out is the prefix of the output topics.

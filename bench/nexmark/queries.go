@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The queries use only the public API. bench/flink/src/main/java/nexmark has the same queries, with
+// The queries use only the public API. bench/peers/flink/src/main/java/nexmark has the same queries, with
 // the same steps except in q15, for Flink.
 
 type events = stream.Stream[nexmark.Event]

@@ -55,7 +55,7 @@ func (w workload) digest(ctx context.Context) (digest, error) {
 // onFlink runs the query on Flink, twice in one JVM. The first run gives the digest and warms up
 // the JVM, and the second gives the rate.
 func (w workload) onFlink(ctx context.Context) (rate float64, d digest, err error) {
-	const script = "flink/run.sh"
+	const script = "peers/flink/run.sh"
 	debug.FreeOSMemory()
 	cmd := exec.CommandContext(ctx, script, "nexmark", w.query.name, strconv.FormatInt(w.events, 10), strconv.Itoa(w.parallelism))
 	cmd.Stderr = os.Stderr

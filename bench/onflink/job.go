@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/bench/internal/dist"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/runner"

@@ -45,11 +45,11 @@ elif [ -z "${PROGRAM:-}" ]; then
   go build -C "$here/../$workload" -ldflags=-s -o "$program" .
 fi
 if [ "$workload" = events ]; then
-  "$here/../flink/run.sh" events-jar "$dir/java.jar"
+  "$here/../peers/flink/run.sh" events-jar "$dir/java.jar"
   brokers=$("$kafka" start "$dir/kafka" "${KAFKA_PORT:-19392}")
 fi
 
-# The parallel collector is the JVM's collector for throughput, as in bench/flink/run.sh. The
+# The parallel collector is the JVM's collector for throughput, as in bench/peers/flink/run.sh. The
 # interpreter that PyFlink's thread mode embeds does not find the virtual environment by itself.
 url=$(FLINK_BENCHMARK=1 JAVA_TOOL_OPTIONS='-XX:+UseParallelGC -XX:+AlwaysPreTouch' \
   PYTHONPATH=$(echo "$venv"/lib/python*/site-packages) "$flink" start "$dir" "${FLINK_PORT:-19890}")

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java, which lacks the last four.
+// jobs must compute the same as those of bench/peers/flink/src/main/java/anchor/Orders.java, which lacks the last four.
 var jobs = []string{
 	"index", "buffer", "sessions", "join", "totals", "reduce", "pattern", "ahead", "catch-up", "totals-context",
 	"generator",

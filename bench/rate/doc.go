@@ -34,7 +34,7 @@
 // divided among the source subtasks and interleaved in event time, with 1,000 records per millisecond. Watermarks
 // allow 100 ms of disorder. The jobs profile, history, bigmap and p99-… have val = mix64(^i) & 1023.
 //
-// For flink/run.sh, FILL=1 corresponds to -fill, and VALUE=100 to -value-bytes 100.
+// For peers/flink/run.sh, FILL=1 corresponds to -fill, and VALUE=100 to -value-bytes 100.
 //
 // # Kafka jobs
 //

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/bench/internal/dist"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/stream"
@@ -208,7 +208,7 @@ func loadError(topic string, n, there int64, err error) error {
 }
 
 // load fills the topic that the jobs read: the same records, in the same
-// partitions, as flink/run.sh kafka-load.
+// partitions, as peers/flink/run.sh kafka-load.
 func load(ctx context.Context, servers, topic string, n, keys int64) error {
 	if err := createTopic(ctx, servers, topic); err != nil {
 		return err

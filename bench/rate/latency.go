@@ -27,7 +27,7 @@ type latencyResult struct {
 	Warnings int64 `json:"warnings,omitempty"`
 }
 
-// latency measures the job copy or window of bench/live, but within this process and with the flags of rate.
+// latency measures the job copy or window of bench/runtime/live, but within this process and with the flags of rate.
 func latency(ctx context.Context, f flags) error {
 	duration := time.Duration(float64(f.records) / float64(f.kafka.rate) * float64(time.Second))
 	if duration <= warmUp {

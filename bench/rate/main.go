@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/bench/internal/dist"
 	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/config"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/bench/internal/dist"
 )
 
 var kafkaJobs = []string{"kafka-load", "kafka-read", "kafka-copy", "kafka-window"}

@@ -16,7 +16,7 @@
 //
 // With the first argument "job" it is an ordinary Weir program with table sinks in place of the views.
 //
-// The command imports only public packages, so that bench/compile/run.sh can compile it against any release.
+// The command imports only public packages, so that bench/runtime/compile/run.sh can compile it against any release.
 package main
 
 import (

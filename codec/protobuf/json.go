@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/messagejson"
+	"github.com/weirstream/weir/internal/health"
 )
 
 const jsonFormatID = "protobuf-json"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/watermark"
 )
 

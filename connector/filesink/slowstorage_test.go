@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/storage"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 

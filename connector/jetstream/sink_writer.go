@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // targetAge is how old the settings of a stream may be when they refuse a message.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // monitored is a context whose retries a test can see.

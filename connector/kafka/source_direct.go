@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // All splits of a poller are fetched either by the client or by a fetch.Direct, whose batches are

@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/ordered"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 

@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/function"
 	"github.com/weirstream/weir/stream"

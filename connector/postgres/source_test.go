@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/emitted"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Reader implements [connector.Reader] on top of SplitReaders. A source can embed it and override

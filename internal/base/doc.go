@@ -5,7 +5,6 @@
 //   - buildinfo: the version of Weir in the running program, and the checksums of its executable and arguments.
 //   - change: notes on what a change of a job does to its restored state.
 //   - concurrent: a limited number of requests at once, with or without ordered results.
-//   - health: reports of progress, retries and dropped records, with rate-limited warnings.
 //   - humanize: numbers, sizes and times as text.
 //   - invariants: the build tag that switches on expensive checks.
 //   - killpoint: labelled points at which a test kills or pauses the process.

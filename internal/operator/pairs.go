@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Pairs counts the pairs of a join in one subtask. Until the first pair, it also publishes a stage.PartnerSearch.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // The names of operations in warnings.

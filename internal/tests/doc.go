@@ -22,12 +22,12 @@
 //   - nolsm: the refusals of a build with the tag weir_nolsm, which these tests need.
 //   - operators: each family of operators against a model and through a crash, on both backends.
 //   - overload: slow functions, sinks and commits, on a simulated clock.
-//   - promises: programs that work on a release.
 //   - randomjobs: random graphs of operators against their models, through random lives.
 //   - reasons: the balance of each operator, and the warnings of a job without results.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - scale: the cost of a job with many partitions, files, operators or callers against that of a job with few.
 //   - shortruns: the files of jobs that are restarted often, also with added states.
+//   - stored: the savepoints of each release, and values that come out of state as they went in.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - upgrade: jobs that a release begins and the checkout finishes.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/colinmarc/hdfs/v2"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/storage"
 )
 

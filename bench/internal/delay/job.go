@@ -25,7 +25,7 @@ type Event struct {
 	Pad string `json:"pad"`
 }
 
-// Job is a job of which the delay is measured. The documentation of bench/live describes the jobs.
+// Job is a job of which the delay is measured. The documentation of bench/runtime/live describes the jobs.
 type Job struct {
 	Name string
 	// Window is the size of the windows of the job "window".

@@ -18,8 +18,8 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // roundingCheck reports the parts of a value that the Avro library has changed while encoding it. The

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 var errTooDeep = fmt.Errorf("the value is nested more than %d deep, or refers to itself", maxNesting)

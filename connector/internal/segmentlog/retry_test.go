@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 func TestCallWithoutProgressIsReported(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/devbroker"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Broker is a broker that runs until its test ends. Its methods fail the test on an error, so call

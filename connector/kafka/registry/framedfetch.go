@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // payloadDecoder decodes the payloads of one schema, or holds the reason why it cannot.

@@ -1,5 +1,5 @@
 // Package amortize spaces out passes over many items, such as the splits of a reader. A pass after each event would
-// cost the number of items times the number of events. The benchmark is bench/partitions.
+// cost the number of items times the number of events. The benchmark is bench/connectors/partitions.
 package amortize
 
 import "time"

@@ -8,7 +8,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Warn logs a finding once for the operator of ctx, unless the finding is empty.

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"math"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Flow is the part of an operator's balance that its metrics provide.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // This file has the rules about results that are missing. Their findings are remarks, because a join with rare pairs

@@ -3,10 +3,10 @@ package observe
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // waitingRecords finds the operators in which records wait for a retry. causes are the findings of those that hold up

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // retainedWAL finds the sources for which a database keeps much of its write-ahead log.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // maxSplits limits the splits in a report.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // fixture is a job without tasks, whose counters a test advances: the source "clicks", and then, behind

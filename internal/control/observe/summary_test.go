@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/health"
 )
 
 func TestSummaryFitsIntoAGauge(t *testing.T) {

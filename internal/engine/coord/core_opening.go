@@ -101,7 +101,7 @@ func (c *Core) onOpening(e Opening) {
 }
 
 // advanceFirstCheckpoint deducts the time of the recovery from the wait for the first checkpoint, because the output
-// has already paused for that long. It saves about 0.8 of the 4 s of "kill" in bench/downtime. All tasks must be open,
+// has already paused for that long. It saves about 0.8 of the 4 s of "kill" in bench/runtime/downtime. All tasks must be open,
 // or a slow Open would reach the checkpoint timeout sooner.
 func (c *Core) advanceFirstCheckpoint() {
 	if c.next > max(c.opt.NextID, 1) {

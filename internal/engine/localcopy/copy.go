@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/storage"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/concurrent"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )

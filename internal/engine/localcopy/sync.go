@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )

@@ -2,8 +2,8 @@ package master
 
 import (
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // WithoutContent returns an error as the job may show it. Each error of a task, a snapshot or a committer passes through

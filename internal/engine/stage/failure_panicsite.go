@@ -40,7 +40,8 @@ var folderOwners = []struct {
 	{libraryCode, []string{
 		"pattern/match.go", "pattern/captures.go", // These only read, and panic if the user names an empty step.
 		"checkpoint/", "codec/", "connector/", "storage/", "watermark/", "window/",
-		"internal/base/", "internal/encoding/", "internal/eventtime/windowkind/", "internal/gotype/", "internal/jobcontext/",
+		"internal/base/", "internal/encoding/", "internal/eventtime/windowkind/", "internal/gotype/",
+		"internal/health/", "internal/jobcontext/",
 	}},
 	{operatorCode, []string{
 		"stream/", "table/", "internal/engine/stage/", "internal/operator/function/stateless.go", "internal/operator/async/typed.go",

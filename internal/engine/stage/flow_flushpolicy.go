@@ -3,7 +3,7 @@ package stage
 import "time"
 
 // lingerRecords is the number of records in one poll from which a reader probably has a backlog. Live input of 1,000
-// records per second arrives in far smaller polls, and is therefore not delayed. In the scenario "cpu" of bench/overload
+// records per second arrives in far smaller polls, and is therefore not delayed. In the scenario "cpu" of bench/runtime/overload
 // with -p 8 -rate 1000000, waiting through the pauses of a backlog saves almost half of the CPU time.
 const lingerRecords = 64
 

@@ -22,7 +22,7 @@ const (
 	// burstRecords is the smallest batch that low traffic can impose. With 16 queues, a quiet task admits a burst of 256.
 	burstRecords = 16
 	// costlyCall is the callTime from which filling a batch pays, although splitting another for it takes up to 50 µs.
-	// In the scenario "call" of bench/overload at -p 16, it doubles the rate.
+	// In the scenario "call" of bench/runtime/overload at -p 16, it doubles the rate.
 	costlyCall = time.Millisecond
 	// pauseMemory is the time in which a task forgets most of a pause. A pause of 200 ms that is rarer costs under a tenth.
 	pauseMemory = 2 * time.Second
@@ -65,7 +65,7 @@ type Pacer struct {
 	lastFixed time.Duration
 	// pause is the most by which the task's own work has recently exceeded a step's time, as when a sink buffers 500 records
 	// and then takes 200 ms. The share is longer by twice that, or the full queues of one subtask would stop the input of
-	// all others. In the scenario "pauses" of bench/overload with -p 8, that gains more than half.
+	// all others. In the scenario "pauses" of bench/runtime/overload with -p 8, that gains more than half.
 	pause time.Duration
 
 	// steps counts the steps that have ended, the last of them at measured.
@@ -209,7 +209,7 @@ func (p *Pacer) admissible() int {
 	share := p.intake.share()
 	pauses := 2 * p.pause
 	// A task that could take a million records per second but gets 10,000 admits 1,000, in case it suddenly becomes slow.
-	// Its queues divide that, so it counts once for each wideQueues of them. Otherwise the scenario "cpu" of bench/overload
+	// Its queues divide that, so it counts once for each wideQueues of them. Otherwise the scenario "cpu" of bench/runtime/overload
 	// at -p 64 has batches of 80 records, and takes half as much CPU time again.
 	traffic := p.traffic.within(share*time.Duration(max(p.intake.queues/wideQueues, 1)) + pauses)
 	needed := max(traffic, burstRecords*max(p.intake.queues, stepsPerShare))

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // This file applies the decisions of the loadTracker about the backlog.

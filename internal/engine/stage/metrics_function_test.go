@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // metricsContext returns the context of a function, and its log.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // Tally is how one subtask reports the records that have one reason. It raises the reason's named counter, adds the

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // An operator is stalled once records have arrived for stallAfter while its event

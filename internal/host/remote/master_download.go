@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"

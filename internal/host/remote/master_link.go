@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 

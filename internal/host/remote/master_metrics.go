@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
@@ -18,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // healthLogPause is the shortest time between two log entries about the health.

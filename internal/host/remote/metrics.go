@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 

@@ -8,12 +8,12 @@ import (
 	"net"
 	"sync"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/memory"

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/storage"
 )
 

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"

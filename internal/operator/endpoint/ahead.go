@@ -3,10 +3,10 @@ package endpoint
 import (
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/watermark"
 )
 

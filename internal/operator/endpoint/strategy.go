@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/watermark"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // A number has a wrong unit if it means a time between 2000 and tomorrow only in that unit. For example, 1,800,000,000 is

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/recordlog"

@@ -3,8 +3,8 @@ package tables
 import (
 	"reflect"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	progress "github.com/weirstream/weir/internal/base/health"
+	progress "github.com/weirstream/weir/internal/health"
 )
 
 // Each run of a job adds a file or two to level 0. If the runs are shorter than a compaction, no checkpoint ever has

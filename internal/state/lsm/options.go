@@ -140,7 +140,7 @@ func (d *Disk) baseLevelBytes() int64 {
 // l0Threshold returns Pebble's L0CompactionThreshold: twice the number of overlapping files at
 // which level 0 is compacted. Each native checkpoint adds a file. Frequent compaction costs more
 // than it saves in reads, and its output must be uploaded again: a changed row of 112 bytes causes
-// 283 written bytes with a threshold of 8, 230 with 16, and 200 with 32. The busy job of bench/aging uploads a
+// 283 written bytes with a threshold of 8, 230 with 16, and 200 with 32. The busy job of bench/runtime/aging uploads a
 // quarter less with 24 than with 16, which makes up for the small base level.
 func (d *Disk) l0Threshold() int {
 	if d.o.Incremental {

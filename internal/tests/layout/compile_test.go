@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// unitKind is a kind of unit of bench/compile.
+// unitKind is a kind of unit of bench/runtime/compile.
 type unitKind struct {
 	name, imports, shared string
 	// limit is about 2 % above the present number of functions, which differs a little between versions of Go.
@@ -36,7 +36,7 @@ func TestFunctionsPerUnit(t *testing.T) {
 	}
 }
 
-// functionsOf compiles a package with units of bench/compile, and counts its functions.
+// functionsOf compiles a package with units of bench/runtime/compile, and counts its functions.
 func functionsOf(t *testing.T, k unitKind, units int) int {
 	t.Helper()
 	must := func(data []byte, err error) []byte {
@@ -51,7 +51,7 @@ func functionsOf(t *testing.T, k unitKind, units int) int {
 		source += fmt.Sprintf("import %q\n", module+"/"+pkg)
 	}
 	source += k.shared + "\n"
-	unit := string(must(os.ReadFile("../../../bench/compile/" + k.name + ".txt")))
+	unit := string(must(os.ReadFile("../../../bench/runtime/compile/" + k.name + ".txt")))
 	for i := range units {
 		source += strings.ReplaceAll(unit, "#", strconv.Itoa(i))
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"

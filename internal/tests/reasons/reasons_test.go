@@ -17,9 +17,9 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"

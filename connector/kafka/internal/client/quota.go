@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 const quotaRemedy = "raise the quota of the job's user or client id (consumer_byte_rate, producer_byte_rate or request_percentage), " +

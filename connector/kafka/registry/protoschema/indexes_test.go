@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/testutil/prototest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // This file chooses the key of a table, and finds the keys that the job compares differently from the server.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 // This file finds out whether a publication passes all that the job reads. Older servers lack some columns

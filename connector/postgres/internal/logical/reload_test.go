@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
-	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/health"
 )
 
 func TestOrderAndRateOfReloads(t *testing.T) {
