@@ -132,6 +132,26 @@ func TestEverySnapshotOfALaterReleaseIsRefusedAsSuch(t *testing.T) {
 	}
 }
 
+func TestJobRollsBackFromALaterReleaseToItsSavepoint(t *testing.T) {
+	o := local.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: t.TempDir()}, Restart: checkpoint.None{}}
+	stop := func() string {
+		gate := jobtest.NewGate()
+		return jobtest.StopAtGate(t, o, gate, counting(gate))
+	}
+	beforeUpgrade := stop()
+	afterUpgrade := stop()
+	checkpoints := must(filepath.Glob(filepath.Join(o.Checkpoint.Dir, "test", "chk-*")))
+	for _, dir := range append(checkpoints, afterUpgrade) {
+		ofNextRelease(t, dir).store()
+	}
+	open := jobtest.NewGate()
+	open.Open()
+	expect.Newer(t, jobtest.Job(t, o, counting(open)).Run(t.Context()), "-s PATH --rewind")
+
+	o.RestorePath, o.Rewind = beforeUpgrade, true
+	jobtest.Run(t, o, counting(open))
+}
+
 // checkRestore returns the refusals of the command check.
 func checkRestore(ctx context.Context, o local.Options, build func(*stream.Job)) error {
 	j := stream.NewJob("test")
