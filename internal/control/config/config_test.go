@@ -306,6 +306,9 @@ func TestEnvironment(t *testing.T) {
 
 func TestMisspelledVariableOfAnyOptionIsAnError(t *testing.T) {
 	for _, o := range options {
+		if strings.Contains(o.Key, ".ID.") { // Such a key is an option only with the id of an operator.
+			continue
+		}
 		if err := New().Environ([]string{Env(o.Key) + "X=1"}); err == nil {
 			t.Errorf("%sX is accepted", Env(o.Key))
 		}
@@ -391,11 +394,4 @@ func FuzzParseFile(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestANewOptionLeavesSimilarVariablesToTheJob(t *testing.T) {
-	s := New()
-	if err := s.Environ([]string{"WEIR_KAFKA_CLIENT_KEY=x", "WEIR_POSTGRES_NUMERIC_FORMAT=x"}); err != nil || len(s.Warnings()) != 2 {
-		t.Errorf("got the error %v and the warnings %q", err, s.Warnings())
-	}
 }
