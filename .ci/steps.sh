@@ -365,7 +365,7 @@ step_debezium() {
   stop_servers
 }
 
-# Runs the examples, and the weir tool against a running job.
+# Runs the examples, and the weir tool against a running job. Searches the logs of their tests for warnings.
 step_examples() {
   local bin=$work/bin status=0 wrong
   need curl curl
@@ -402,6 +402,27 @@ step_examples() {
   [ "$(sort -n "$work"/ownsink/*.txt)" = "$(seq 1000)" ] || fail "ownsink did not write each number once"
   go run ./examples/quickstart --records 300000 --seed 7
   scripts/operate.sh
+  check_warnings_of_examples
+}
+
+# Fails if the test of an example logs a warning that it does not provoke. Readers copy these tests, so the check is not
+# part of them. The quickstart, which readers cannot copy, checks its own log.
+check_warnings_of_examples() {
+  local file name log=$work/example.log
+  local -A provoked=(
+    [enrich]='calls failed and were retried|the parallelism has changed'
+    [kafkaexactlyonce]='poison record'
+    [logfiles]='web-12.log.gz'
+    [webhooks]='503 Service Unavailable'
+  )
+  for file in examples/*/main_test.go; do
+    name=$(basename "$(dirname "$file")")
+    [ "$name" != quickstart ] || continue
+    go test -v "./examples/$name" > "$log" || fail "$(cat "$log")"
+    if grep -E '\bWARN\b|^ *warning: ' "$log" | grep -vE "${provoked[$name]:-^$}"; then
+      fail "the tests of examples/$name have logged these warnings"
+    fi
+  done
 }
 
 # Runs the tests of the module bench.

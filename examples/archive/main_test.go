@@ -1,5 +1,3 @@
-//go:build long
-
 package main
 
 import (
@@ -13,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/weirstream/weir/examples/internal/strict"
 )
 
 // childVariable makes the test binary run the example.
@@ -39,10 +35,10 @@ func command(t *testing.T, out string, flags ...string) *exec.Cmd {
 func run(t *testing.T, out string, flags ...string) {
 	t.Helper()
 	log, err := command(t, out, flags...).CombinedOutput()
+	t.Logf("the job's log:\n%s", log)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, log)
+		t.Fatal(err)
 	}
-	strict.Check(t, string(log))
 }
 
 func committed(t *testing.T, out string) []string {

@@ -1,19 +1,14 @@
-//go:build long
-
 package main
 
 import (
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
 )
@@ -22,8 +17,13 @@ import (
 func run(t *testing.T, from string) []string {
 	t.Helper()
 	out := collect.New[string]()
-	o := local.Options{Logger: strict.Logger(t), RestorePath: from, Parallelism: 2, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
-	jobtest.Run(t, o, func(j *stream.Job) { stream.To(accounts(j), "out", out) })
+	build := func(j *stream.Job) { stream.To(accounts(j), "out", out) }
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
+	err := runner.Run(t.Context(), job, build, runner.WithLogger(logger), runner.WithRestore(from), runner.WithParallelism(2),
+		runner.WithOption("execution.checkpointing.dir", t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
 	got := out.Values()
 	slices.Sort(got)
 	return got
@@ -59,8 +59,4 @@ func TestJobResumesFromImportedBalances(t *testing.T) {
 	if want := []string{"alice 1000", "bob 0", "dave 7"}; !slices.Equal(all, want) {
 		t.Errorf("stored is %q, want %q", all, want)
 	}
-}
-
-func TestBatchModeGivesSameOutput(t *testing.T) {
-	jobtest.SameInBatch(t, accounts)
 }

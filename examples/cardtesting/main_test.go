@@ -1,5 +1,3 @@
-//go:build long
-
 package main
 
 import (
@@ -9,10 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -22,7 +17,7 @@ import (
 func TestAlerts(t *testing.T) {
 	o := options{input: "testdata/attempts.jsonl"}
 	var got []string
-	for _, a := range streamtest.Survives(strict.T(t), o.alerts, streamtest.AtRecord(8).Then(2)) {
+	for _, a := range streamtest.Survives(t, o.alerts, streamtest.AtRecord(8).Then(2)) {
 		got = append(got, a.String())
 	}
 	slices.Sort(got)
@@ -42,7 +37,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := options{path}
-		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { stream.Print(o.alerts(job), "alert") }).Run(t.Context())
+		err := runner.Run(t.Context(), "cardtesting", func(job *stream.Job) { stream.Print(o.alerts(job), "alert") })
 		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)

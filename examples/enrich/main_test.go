@@ -1,12 +1,9 @@
-//go:build long
-
 package main
 
 import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -14,7 +11,7 @@ import (
 func newHarness(t *testing.T) *streamtest.Harness[order, string] {
 	service := startService()
 	t.Cleanup(service.Close)
-	return streamtest.New(strict.T(t, "calls failed and were retried", "the parallelism has changed"), func(orders stream.Stream[order]) stream.Stream[string] {
+	return streamtest.New(t, func(orders stream.Stream[order]) stream.Stream[string] {
 		out, failures := newCustomers(service.URL).enrich(orders)
 		return stream.Union(stream.Map(out, enriched.String), failures)
 	})

@@ -1,15 +1,13 @@
-//go:build long
-
 package main
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/runner"
 )
 
@@ -33,8 +31,9 @@ func TestEventsCountOnceAcrossRuns(t *testing.T) {
 	const first = `{"id":"e1","account":"ann","cents":250}`
 	want("POST", "/events", first, "503")
 	want("GET", "/totals/ann", "", "503")
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	for run := range 2 {
-		job, err := runner.Start(t.Context(), "ingest", s.build, runner.WithLogger(strict.Logger(t)), runner.WithOption("execution.checkpointing.dir", dir))
+		job, err := runner.Start(t.Context(), "ingest", s.build, runner.WithLogger(logger), runner.WithOption("execution.checkpointing.dir", dir))
 		if err != nil {
 			t.Fatal(err)
 		}

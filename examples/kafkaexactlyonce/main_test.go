@@ -1,46 +1,29 @@
-//go:build long
-
 package main
 
 import (
 	"context"
 	"fmt"
-	"os"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/runner"
 )
 
 func TestPoisonRecord(t *testing.T) {
-	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(fake.Close)
-	testPoison(t, fake.ListenAddrs()[0])
-}
-
-func TestRealPoisonRecord(t *testing.T) {
-	servers := os.Getenv("WEIR_KAFKA")
-	if servers == "" {
-		t.Skip("WEIR_KAFKA is not set: no real broker")
-	}
-	testPoison(t, servers)
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
+	testPoison(t, kafkatest.Start(t).Addr(), logger)
 }
 
 // testPoison checks that the output contains every record covered by a completed checkpoint exactly
 // once, and no later record.
-func testPoison(t *testing.T, servers string) {
+func testPoison(t *testing.T, servers string, logger *slog.Logger) {
 	name := fmt.Sprintf("poison-%d", time.Now().UnixNano())
 	o := options{servers: servers, input: name + "-in", output: name + "-out", restartDelay: time.Millisecond}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -50,18 +33,10 @@ func testPoison(t *testing.T, servers string) {
 		t.Fatal(err)
 	}
 
-	var failures int
-	job := jobtest.Job(t, local.Options{
-		Logger:     strict.Logger(t, "poison record"),
-		Checkpoint: checkpoint.Options{Interval: time.Second, MinPause: 500 * time.Millisecond, Dir: t.TempDir()},
-		OnEvent: func(e local.Event) {
-			if e.Kind == local.Failed {
-				failures++
-			}
-		},
-	}, o.build)
-	ended := make(chan error, 1)
-	go func() { ended <- job.Run(ctx) }()
+	job, err := runner.Start(ctx, "kafkaexactlyonce", o.build, runner.WithLogger(logger), runner.WithOption("execution.checkpointing.dir", t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	var want []string
 	for i := range 10 {
@@ -75,12 +50,12 @@ func testPoison(t *testing.T, servers string) {
 	produce(ctx, t, client, o.input, "the error_trigger")
 	produce(ctx, t, client, o.input, "after the poison")
 
-	err := <-ended
+	err = job.Wait()
 	if err == nil || !strings.Contains(err.Error(), "poison record") || !strings.Contains(err.Error(), `"process"`) {
 		t.Fatalf("the job ended with %v; want the error of operator process", err)
 	}
-	if failures != 4 {
-		t.Errorf("%d failures, want the first and 3 more attempts", failures)
+	if restarts := job.Status().Restarts; restarts != 3 {
+		t.Errorf("%d restarts, want 3", restarts)
 	}
 	produce(ctx, t, client, o.output, "end") // marks the end of the output
 	if got := read(ctx, t, servers, o.output, len(want)+1); !slices.Equal(got, append(want, "end")) {

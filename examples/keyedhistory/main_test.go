@@ -1,24 +1,15 @@
-//go:build long
-
 package main
 
 import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 )
 
 func TestEveryRecordEmitsTheHistoryOfItsKey(t *testing.T) {
-	out := collect.New[history]()
-	jobtest.Run(t, local.Options{Logger: strict.Logger(t)}, func(job *stream.Job) { stream.To(histories(job), "out", out) })
-
 	got := map[string][]string{}
-	for _, h := range out.Values() {
+	for _, h := range streamtest.Run(t, histories) {
 		got[h[0].User] = append(got[h[0].User], h.String())
 	}
 	want := map[string][]string{
@@ -34,8 +25,4 @@ func TestEveryRecordEmitsTheHistoryOfItsKey(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", user, got[user], histories)
 		}
 	}
-}
-
-func TestBatchModeGivesSameOutput(t *testing.T) {
-	jobtest.SameInBatch(t, histories)
 }

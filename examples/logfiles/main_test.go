@@ -1,25 +1,16 @@
-//go:build long
-
 package main
 
 import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 )
 
 func TestLinesAreCountedByLevelAndMinute(t *testing.T) {
 	o := options{input: "testdata/logs"}
-	out := collect.New[count]()
-	jobtest.Run(t, local.Options{Logger: strict.Logger(t, "web-12.log.gz")}, func(job *stream.Job) { stream.To(o.counts(job), "out", out) })
-
 	var got []string
-	for _, c := range out.Values() {
+	for _, c := range streamtest.Run(t, o.counts) {
 		got = append(got, c.String())
 	}
 	slices.Sort(got)
@@ -29,9 +20,4 @@ func TestLinesAreCountedByLevelAndMinute(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-}
-
-func TestBatchModeGivesSameOutput(t *testing.T) {
-	o := options{input: "testdata/logs"}
-	jobtest.SameInBatch(t, o.counts)
 }

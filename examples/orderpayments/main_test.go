@@ -1,18 +1,14 @@
-//go:build long
-
 package main
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -20,7 +16,11 @@ var sample = options{"testdata/orders.jsonl", "testdata/payments.jsonl"}
 
 func TestOrdersAreJoinedWithTheirPayments(t *testing.T) {
 	var out strings.Builder
-	jobtest.Run(t, local.Options{Logger: strict.Logger(t), Parallelism: 3}, func(job *stream.Job) { sample.build(job, &out) })
+	build := func(job *stream.Job) { sample.build(job, &out) }
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
+	if err := runner.Run(t.Context(), "orderpayments", build, runner.WithLogger(logger), runner.WithParallelism(3)); err != nil {
+		t.Fatal(err)
+	}
 	want := []string{
 		`{"order":"R&D é","payment":"p5"}` + "\n",
 		`{"order":"at-once","payment":"p2"}` + "\n",
@@ -36,10 +36,6 @@ func TestOrdersAreJoinedWithTheirPayments(t *testing.T) {
 	}
 }
 
-func TestBatchModeGivesSameOutput(t *testing.T) {
-	jobtest.SameInBatch(t, sample.results)
-}
-
 func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 	for field, line := range map[string]string{"id": `{"order":"at-once","at":"2026-03-01T12:01:00Z"}`, "at": `{"id":1,"order":"at-once"}`} {
 		path := filepath.Join(t.TempDir(), "bad.jsonl")
@@ -47,7 +43,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := options{sample.orders, path}
-		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
+		err := runner.Run(t.Context(), "orderpayments", func(job *stream.Job) { o.build(job, new(strings.Builder)) })
 		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)

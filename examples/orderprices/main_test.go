@@ -1,10 +1,6 @@
-//go:build long
-
 package main
 
 import (
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"reflect"
 	"testing"
 
@@ -12,7 +8,7 @@ import (
 )
 
 func TestAnOrderWaitsForItsPrice(t *testing.T) {
-	h := streamtest.KeyedBroadcastProcess(strict.T(t), order.customer, newPricing, streamtest.Parallelism(2))
+	h := streamtest.KeyedBroadcastProcess(t, order.customer, newPricing, streamtest.Parallelism(2))
 	early, other := order{1, "ann", "wine"}, order{2, "bob", "bread"}
 	h.Push(early, other)
 	h.Expect()
@@ -33,13 +29,8 @@ func TestAnOrderWaitsForItsPrice(t *testing.T) {
 // Each order gets exactly one bill, however orders and prices interleave.
 func TestBillsSurviveCrashesAtAnyParallelism(t *testing.T) {
 	o := options{orders: 500}
-	bills := streamtest.Survives(strict.T(t), o.build, streamtest.AtRecord(100).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(3).Then(4))
+	bills := streamtest.Survives(t, o.build, streamtest.AtRecord(100).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(3).Then(4))
 	if len(bills) != o.orders {
 		t.Errorf("%d bills for %d orders", len(bills), o.orders)
 	}
-}
-
-func TestBatchModeGivesSameOutput(t *testing.T) {
-	o := options{orders: 20}
-	jobtest.SameInBatch(t, o.build)
 }

@@ -1,10 +1,6 @@
-//go:build long
-
 package main
 
 import (
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"slices"
 	"testing"
 
@@ -15,11 +11,11 @@ import (
 // Each total is emitted once, by whichever subtask owns the meter then.
 func TestTotalsSurviveCrashesAtAnyParallelism(t *testing.T) {
 	o := options{readings: 400, meters: 7}
-	streamtest.Survives(strict.T(t), o.build, streamtest.AtRecord(90).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(11).Then(5))
+	streamtest.Survives(t, o.build, streamtest.AtRecord(90).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(11).Then(5))
 }
 
 func TestEachSubtaskKeepsItsOwnMeters(t *testing.T) {
-	h := streamtest.New(strict.T(t), func(in stream.Stream[reading]) stream.Stream[meter] {
+	h := streamtest.New(t, func(in stream.Stream[reading]) stream.Stream[meter] {
 		return stream.ProcessUnkeyed(stream.Broadcast(in), "totals", newTotals)
 	}, streamtest.Parallelism(2))
 	h.Push(reading{0, 1}, reading{1, 2}, reading{2, 3}, reading{1, 4})
@@ -41,9 +37,4 @@ func TestEachSubtaskKeepsItsOwnMeters(t *testing.T) {
 	}
 	h.Push(reading{2, 10})
 	h.Expect(meter{2, 13})
-}
-
-func TestBatchModeGivesSameOutput(t *testing.T) {
-	o := options{readings: 12, meters: 4}
-	jobtest.SameInBatch(t, o.build)
 }

@@ -1,5 +1,3 @@
-//go:build long
-
 package main
 
 import (
@@ -12,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/examples/internal/strict"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -28,7 +25,7 @@ func TestAcceptance(t *testing.T) {
 }
 
 func TestSurvivesCrashes(t *testing.T) {
-	got := streamtest.Survives(strict.T(t), func(job *stream.Job) stream.Stream[string] {
+	got := streamtest.Survives(t, func(job *stream.Job) stream.Stream[string] {
 		return stream.From(job, "lines", folderSource{dir: "testdata"})
 	}, streamtest.AtRecord(7).Then(3), streamtest.AtRecord(5).Then(1))
 	if want := strings.Fields(words); len(got) != len(want) {

@@ -1,11 +1,10 @@
-//go:build long
-
 package main
 
 import (
 	"bufio"
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -15,8 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -42,6 +39,8 @@ func TestRevenueFollowsTheTopics(t *testing.T) {
 		must(client.ProduceSync(ctx, r).FirstErr())
 	}
 	view := table.NewView[string, revenue]()
+	poll := time.NewTicker(time.Millisecond)
+	defer poll.Stop()
 	// await waits for an answer. Until then, it accepts only answers that begin with meanwhile.
 	await := func(path, meanwhile, want string) {
 		t.Helper()
@@ -52,14 +51,16 @@ func TestRevenueFollowsTheTopics(t *testing.T) {
 			if strings.HasPrefix(got, want) {
 				return
 			}
-			if !strings.HasPrefix(got, meanwhile) || !backoff.Sleep(ctx, time.Millisecond) {
+			if !strings.HasPrefix(got, meanwhile) || ctx.Err() != nil {
 				t.Fatalf("%s: got %s, want %s", path, got, want)
 			}
+			<-poll.C
 		}
 	}
 	dir := t.TempDir()
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	start := func(parallelism int) *runner.Handle {
-		h, err := runner.Start(ctx, "revenue", func(j *stream.Job) { build(j, "", view) }, runner.WithParallelism(parallelism), runner.WithLogger(strict.Logger(t)),
+		h, err := runner.Start(ctx, "revenue", func(j *stream.Job) { build(j, "", view) }, runner.WithParallelism(parallelism), runner.WithLogger(logger),
 			runner.WithOption("kafka.bootstrap.servers", broker.Addr()), runner.WithOption("execution.checkpointing.dir", dir))
 		must(err)
 		return h

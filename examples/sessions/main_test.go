@@ -1,16 +1,14 @@
 package main
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/examples/internal/strict"
-	"github.com/weirstream/weir/internal/host/local"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -22,10 +20,17 @@ func TestSessionsArePrintedAsJSONLines(t *testing.T) {
 		`{"user":"ben","start":"2026-03-01T12:40:00.001Z","end":"2026-03-01T13:10:00.001Z","clicks":1}`,
 		`{"user":"eve","start":"2026-03-01T12:31:30Z","end":"2026-03-01T13:01:30Z","clicks":1}`,
 	}
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	for _, mode := range []stream.RuntimeMode{stream.Streaming, stream.Batch} {
 		o := options{input: "testdata/clicks.jsonl"}
 		var out strings.Builder
-		jobtest.Run(t, local.Options{Logger: strict.Logger(t), Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
+		build := func(job *stream.Job) {
+			job.RuntimeMode(mode)
+			o.build(job, &out)
+		}
+		if err := runner.Run(t.Context(), "sessions", build, runner.WithLogger(logger), runner.WithParallelism(2)); err != nil {
+			t.Fatal(err)
+		}
 		got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
@@ -41,7 +46,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := options{path}
-		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(job *stream.Job) { o.build(job, new(strings.Builder)) }).Run(t.Context())
+		err := runner.Run(t.Context(), "sessions", func(job *stream.Job) { o.build(job, new(strings.Builder)) })
 		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)

@@ -1,8 +1,8 @@
 // Package strict makes the test of an example fail if its job logs a warning that the test does not provoke.
+// The tests that readers copy cannot import it, so the CI step "examples" searches their output for warnings instead.
 package strict
 
 import (
-	"io"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -24,23 +24,18 @@ func Check(t testing.TB, log string, provoked ...string) {
 	}
 }
 
-// T returns t with an Output that applies Check. The jobs of package streamtest log there.
-func T(t testing.TB, provoked ...string) testing.TB { return checked{t, provoked} }
-
 // Logger returns a logger that applies Check, and writes warnings and errors to the test's log.
 func Logger(t testing.TB, provoked ...string) *slog.Logger {
-	return slog.New(slog.NewTextHandler(T(t, provoked...).Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return slog.New(slog.NewTextHandler(checked{t, provoked}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
 type checked struct {
-	testing.TB
+	t        testing.TB
 	provoked []string
 }
 
-func (c checked) Output() io.Writer { return c }
-
 // Write takes whole lines, as a logger writes them.
 func (c checked) Write(lines []byte) (int, error) {
-	Check(c.TB, string(lines), c.provoked...)
-	return c.TB.Output().Write(lines)
+	Check(c.t, string(lines), c.provoked...)
+	return c.t.Output().Write(lines)
 }
