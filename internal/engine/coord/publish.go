@@ -196,7 +196,7 @@ func (d *driver) sweep(a Sweep) {
 	d.deleter.do(func() {
 		l, err := recovery.ListJob(ctx, d.cfg.Blobs, d.cfg.Job)
 		if err != nil {
-			d.cfg.Logger.Warn("cannot list abandoned checkpoints", "error", err)
+			d.warnOfSweep(ctx, "cannot list abandoned checkpoints", "error", err)
 			return
 		}
 		for _, id := range sortedKeys(l.Checkpoints) {
@@ -207,21 +207,29 @@ func (d *driver) sweep(a Sweep) {
 			dir := snapshot.CheckpointDir(d.cfg.Job, id)
 			killpoint.Reach("abandoned.begin")
 			if err := recovery.DeleteDirectory(ctx, d.cfg.Blobs, dir); err != nil {
-				d.cfg.Logger.Warn("cannot delete an abandoned checkpoint", "directory", dir, "error", err)
+				d.warnOfSweep(ctx, "cannot delete an abandoned checkpoint", "directory", dir, "error", err)
 			}
 		}
 		d.sweepLate(ctx, l)
 		if err := d.sweepShared(ctx, l, before); err != nil {
-			d.cfg.Logger.Warn("cannot delete the shared files that earlier attempts left; the next attempt tries again", "error", err)
+			d.warnOfSweep(ctx, "cannot delete the shared files that earlier attempts left; the next attempt tries again", "error", err)
 		}
 	})
+}
+
+// warnOfSweep logs a failed step of a sweep, unless the end of the attempt has interrupted the step. The storage is then
+// not at fault, and the next attempt sweeps again.
+func (d *driver) warnOfSweep(ctx context.Context, message string, args ...any) {
+	if ctx.Err() == nil {
+		d.cfg.Logger.Warn(message, args...)
+	}
 }
 
 // sweepLate deletes the checkpoints that fenced attempts published after a sweep had deleted their files.
 func (d *driver) sweepLate(ctx context.Context, l recovery.Listing) {
 	late, err := d.cfg.Attempt.BrokenLateCheckpoints(ctx, l)
 	if err != nil {
-		d.cfg.Logger.Warn("cannot look for the checkpoints of fenced attempts; the next attempt tries again",
+		d.warnOfSweep(ctx, "cannot look for the checkpoints of fenced attempts; the next attempt tries again",
 			"error", err)
 	}
 	for _, r := range late {

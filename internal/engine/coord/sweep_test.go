@@ -145,3 +145,29 @@ func TestSweepKeepsACheckpointThatAFallbackHasSkipped(t *testing.T) {
 		wantStrings(t, "the skipped checkpoint", files(t, blobs, "job/chk-2"), left...)
 	})
 }
+
+// unlistable is a storage whose listings fail.
+type unlistable struct{ storage.Blobs }
+
+func (unlistable) List(context.Context, string, func(string, int64) error) error {
+	return errors.New("no listing")
+}
+
+func TestInterruptedSweepLogsNoWarning(t *testing.T) {
+	for _, interrupted := range []bool{false, true} {
+		j := prepare(t, newStore(), checkpoint.Options{})
+		d := newDriver(j.c)
+		d.cfg.Blobs = unlistable{j.blobs}
+		ctx, cancel := context.WithCancel(t.Context())
+		d.ctx = ctx
+		if interrupted {
+			cancel()
+		}
+		d.sweep(Sweep{})
+		d.deleter.wait()
+		cancel()
+		if warned := strings.Contains(j.log.String(), "WARN"); warned == interrupted {
+			t.Errorf("interrupted is %t, and the log is %q", interrupted, &j.log)
+		}
+	}
+}
