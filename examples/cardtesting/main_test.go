@@ -38,7 +38,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 		}
 		o := options{path}
 		err := runner.Run(t.Context(), "cardtesting", func(job *stream.Job) { stream.Print(o.alerts(job), "alert") })
-		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
+		for _, want := range []string{"has no member " + field, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)
 			}

@@ -47,7 +47,7 @@ func TestIncompleteLineFailsTheJobWithItsPosition(t *testing.T) {
 		}
 		o := options{path}
 		err := runner.Run(t.Context(), "sessions", func(job *stream.Job) { o.build(job, new(strings.Builder)) })
-		for _, want := range []string{`has no "` + field + `"`, path, "position 2"} {
+		for _, want := range []string{"has no member " + field, path, "position 2"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: the error is %v, want %s", line, err, want)
 			}

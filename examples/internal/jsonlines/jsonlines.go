@@ -42,7 +42,8 @@ func (c checked[T]) Decode(line []byte) (T, error) {
 		return record, err
 	}
 	if member := record.Missing(line); member != "" {
-		return record, fmt.Errorf("the record has no %q", member)
+		// Weir would hide a quoted name, as it hides the values of records.
+		return record, fmt.Errorf("the record has no member %s", member)
 	}
 	return record, nil
 }
