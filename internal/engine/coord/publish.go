@@ -176,7 +176,11 @@ func (d *driver) deleteNow(ctx context.Context, t target) {
 		remove = recovery.DeleteListed
 	}
 	if err := remove(ctx, t.blobs, t.dir); err != nil {
-		d.cfg.Logger.Warn("cannot delete a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
+		// As after a crash, the next attempt finds what is left in the job's own directory.
+		leftToNextAttempt := ctx.Err() != nil && !t.external
+		if !leftToNextAttempt {
+			d.cfg.Logger.Warn("cannot delete a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
+		}
 		return // the checkpoint may still exist and need its shared files
 	}
 	killpoint.Reach("delete.end")

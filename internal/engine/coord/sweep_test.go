@@ -146,24 +146,34 @@ func TestSweepKeepsACheckpointThatAFallbackHasSkipped(t *testing.T) {
 	})
 }
 
-// unlistable is a storage whose listings fail.
-type unlistable struct{ storage.Blobs }
+// failingCleanup is a storage whose listings and deletions fail.
+type failingCleanup struct{ storage.Blobs }
 
-func (unlistable) List(context.Context, string, func(string, int64) error) error {
+func (failingCleanup) List(context.Context, string, func(string, int64) error) error {
 	return errors.New("no listing")
 }
 
+func (failingCleanup) Delete(context.Context, string) error { return errors.New("no deletion") }
+
 func TestInterruptedSweepLogsNoWarning(t *testing.T) {
+	wantWarningUnlessInterrupted(t, func(d *driver) { d.sweep(Sweep{}) })
+}
+
+func TestInterruptedDeletionLogsNoWarning(t *testing.T) {
+	wantWarningUnlessInterrupted(t, func(d *driver) { d.deleteNow(d.ctx, target{blobs: d.cfg.Blobs, dir: "job/chk-1"}) })
+}
+
+func wantWarningUnlessInterrupted(t *testing.T, cleanUp func(*driver)) {
 	for _, interrupted := range []bool{false, true} {
 		j := prepare(t, newStore(), checkpoint.Options{})
 		d := newDriver(j.c)
-		d.cfg.Blobs = unlistable{j.blobs}
+		d.cfg.Blobs = failingCleanup{j.blobs}
 		ctx, cancel := context.WithCancel(t.Context())
 		d.ctx = ctx
 		if interrupted {
 			cancel()
 		}
-		d.sweep(Sweep{})
+		cleanUp(d)
 		d.deleter.wait()
 		cancel()
 		if warned := strings.Contains(j.log.String(), "WARN"); warned == interrupted {
