@@ -12,7 +12,7 @@ import (
 // Option configures a state when it is declared.
 type Option func(*options)
 
-// options is not an alias, because that would change the released signature of Option.
+// options is not an alias, because the signature of Option must not mention an internal type.
 type options cell.Target
 
 func (o *options) core() *cell.Options { return (*cell.Target)(o).Options() }
