@@ -45,7 +45,7 @@ func checkNotes(t *testing.T, path string, newStep func(*state.Registry) step) [
 func TestGoldenJSONFormIsConvertedWithOneWarning(t *testing.T) {
 	const note = "it was stored as JSON, which drops the hidden field Account.Alerts"
 	path, dir := storedInJSONForm(t), t.TempDir()
-	wantParts(t, strings.Join(checkNotes(t, path, updating(remember)), "\n"), `operator "process": state "value": `+note, "codec.JSON[promises.Account]()")
+	wantParts(t, strings.Join(checkNotes(t, path, updating(remember)), "\n"), `operator "process": state "value": `+note, "codec.JSON[stored.Account]()")
 	var first, second strings.Builder
 	wantLines(t, process(t, dir, updating(remember), []int64{1, 2, 3}, runner.WithRestore(path), warningsTo(&first)), "[2] 3", "[2 3] 6")
 	wantParts(t, first.String(), note)
@@ -93,7 +93,7 @@ func TestRestoreNamesAnUnmarshalerThatItNoLongerCalls(t *testing.T) {
 	var log strings.Builder
 	used := updating(func(q *Quota, _ int64) string { return fmt.Sprint(q.Used) })
 	wantLines(t, process(t, dir, used, []int64{5, 6}, warningsTo(&log)), "map[1:5]")
-	wantParts(t, log.String(), "passes promises.Quota through its marshaling methods")
+	wantParts(t, log.String(), "passes stored.Quota through its marshaling methods")
 }
 
 func TestAMigrationBetweenJSONTypesReadsStoredJSON(t *testing.T) {

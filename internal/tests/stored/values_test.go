@@ -148,14 +148,14 @@ func TestValuesComeOutOfStateAsTheyWentIn(t *testing.T) {
 
 func TestTheBuildNamesHiddenFields(t *testing.T) {
 	for want, store := range map[string]func(stream.Keyed[int, nestedValue]){
-		`"rows": the hidden field promises.nestedValue.Tenant is stored`: func(keyed stream.Keyed[int, nestedValue]) {
+		`"rows": the hidden field stored.nestedValue.Tenant is stored`: func(keyed stream.Keyed[int, nestedValue]) {
 			table.Changes(table.Latest(keyed, "rows"), "changes")
 		},
-		`"top": the hidden field promises.nestedValue.Tenant is stored`: func(keyed stream.Keyed[int, nestedValue]) {
+		`"top": the hidden field stored.nestedValue.Tenant is stored`: func(keyed stream.Keyed[int, nestedValue]) {
 			stream.Aggregate(keyed, "top", window.Tumbling(time.Second), agg.Top(1, func(nestedValue) int { return 0 }),
 				func(int, window.Span, []nestedValue) returned { return returned{} })
 		},
-		`"rows": promises.nestedValue has a JSON codec, but promises.cents`: func(keyed stream.Keyed[int, nestedValue]) {
+		`"rows": stored.nestedValue has a JSON codec, but stored.cents`: func(keyed stream.Keyed[int, nestedValue]) {
 			table.Latest(keyed, "rows", stream.RecordCodec(codec.JSON[nestedValue]()))
 		},
 	} {
