@@ -159,8 +159,8 @@ func (c *coder) leavesJSON() []change.Note {
 		return nil
 	}
 	return []change.Note{change.Caution.Notef("it was stored as JSON, which %s, and is now stored field by field, without that effect; "+
-		`if the job relies on it, pass codec.JSON[%v]() to state.Codec or stream.RecordCodec before the job runs, or tag a hidden field json:"-" avro:"-"`,
-		strings.Join(effects, " and "), c.typ)}
+		`if the job relies on it, pass codec.JSON[%v]() to state.Codec or stream.RecordCodec before the job runs, or tag a hidden field json:"-" avro:"-"; %s`,
+		strings.Join(effects, " and "), c.typ, "an aggregator such as agg.Collect takes no codec, so apply the methods in a stream.Map before it")}
 }
 
 // checkedJSON makes a decoder of JSON fail where it would change a value.

@@ -10,7 +10,7 @@ var removedKeys = map[string]string{
 	"postgres.numeric-form": "delete it; a numeric column with a positive scale holds the text of a number type with text methods. " +
 		"If the key was number, first give the type the methods of driver.Valuer and sql.Scanner, which keep its Go number",
 	"state.json-form": "delete it; state is stored field by field, and a restore converts stored JSON. If a state relies on its json tags " +
-		"or JSON methods, give it state.Codec(codec.JSON[T]()), or give its operator stream.RecordCodec(codec.JSON[T]())",
+		"or JSON methods, follow the warnings of check -s",
 	"state.memory.budget": "rename it to " + HeapMemory,
 }
 

@@ -93,6 +93,7 @@ func TestRestoreNamesEachStateThatLeavesJSON(t *testing.T) {
 		opts := []runner.Option{runner.WithRestore(golden.Copy(t, "testdata/shapes-d5441e0d/"+backend, nil)), warningsTo(&log)}
 		build := func(j *stream.Job) { stream.To(storedShapes(j, gate), "out", collect.New[string]()) }
 		expect.NoError(t, runner.Run(t.Context(), "test", build, inDirectory(t.TempDir(), opts)...))
+		wantParts(t, log.String(), "an aggregator such as agg.Collect takes no codec")
 		for _, id := range []string{"keyed", "unkeyed", "window", "join", "pattern", "async", "top", "top-n", "collect", "table"} {
 			note := regexp.MustCompile(`hidden-` + id + `\\": state .*stored as JSON, which .*drops the hidden field Hidden.Tenant`)
 			if named := note.MatchString(log.String()); named != (id != "table") {
