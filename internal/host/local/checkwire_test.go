@@ -120,7 +120,7 @@ func TestCheckWireEncodesEvents(t *testing.T) {
 		func(j *stream.Job) stream.Stream[string] { return stream.From(j, "in", greeting{last}) },
 	} {
 		err := launch(t, t.TempDir(), checkedWire, func(j *stream.Job) { stream.To(source(j), "out", out) }).result()
-		expect.Error(t, err, `source "in" cannot send an event`, "embedded_test.greeting has no EventCodec", "implement connector.EventCodec")
+		expect.Error(t, err, `source "in" cannot send an event`, "local_test.greeting has no EventCodec", "implement connector.EventCodec")
 	}
 }
 
