@@ -23,9 +23,11 @@ func TestDefaultFolderOfLSMIsPrivate(t *testing.T) {
 	temporary, dir := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 	gate := jobtest.NewGate()
-	defer gate.Open()
 	o := local.Options{StateBackend: local.LSM, LSMMemory: 1000}
-	launch(t, dir, o, countJob(collect.New[string](), script(records("a"), hold(gate)))).reach(gate)
+	r := launch(t, dir, o, countJob(collect.New[string](), script(records("a"), hold(gate))))
+	defer r.end() // The job must not write while its folders are removed.
+	defer gate.Open()
+	r.reach(gate)
 	entries, err := os.ReadDir(temporary)
 	if err != nil || len(entries) != 1 {
 		t.Fatalf("the temporary directory has %v; error: %v", entries, err)
