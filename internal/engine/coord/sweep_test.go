@@ -169,7 +169,7 @@ func wantWarningUnlessInterrupted(t *testing.T, cleanUp func(*driver)) {
 		d := newDriver(j.c)
 		d.cfg.Blobs = failingCleanup{j.blobs}
 		ctx, cancel := context.WithCancel(t.Context())
-		d.ctx = ctx
+		d.ctx = ctx //nolint:fatcontext // Each round has a new driver.
 		if interrupted {
 			cancel()
 		}

@@ -28,10 +28,10 @@ func TestW01NegativeTimestamps(t *testing.T) {
 		ts     int64
 		want   window.Span
 	}{
-		{0, -1, window.Span{-10, 0}}, {0, -10, window.Span{-10, 0}}, {0, -11, window.Span{-20, -10}},
-		{0, 0, window.Span{0, 10}}, {0, 9, window.Span{0, 10}}, {0, 10, window.Span{10, 20}},
-		{3 * ms, -1, window.Span{-7, 3}}, {3 * ms, -8, window.Span{-17, -7}}, {3 * ms, 2, window.Span{-7, 3}}, {3 * ms, 3, window.Span{3, 13}},
-		{-3 * ms, -1, window.Span{-3, 7}}, {-3 * ms, 7, window.Span{7, 17}}, {-3 * ms, -4, window.Span{-13, -3}},
+		{0, -1, window.Span{Start: -10, End: 0}}, {0, -10, window.Span{Start: -10, End: 0}}, {0, -11, window.Span{Start: -20, End: -10}},
+		{0, 0, window.Span{Start: 0, End: 10}}, {0, 9, window.Span{Start: 0, End: 10}}, {0, 10, window.Span{Start: 10, End: 20}},
+		{3 * ms, -1, window.Span{Start: -7, End: 3}}, {3 * ms, -8, window.Span{Start: -17, End: -7}}, {3 * ms, 2, window.Span{Start: -7, End: 3}}, {3 * ms, 3, window.Span{Start: 3, End: 13}},
+		{-3 * ms, -1, window.Span{Start: -3, End: 7}}, {-3 * ms, 7, window.Span{Start: 7, End: 17}}, {-3 * ms, -4, window.Span{Start: -13, End: -3}},
 	} {
 		if got := windows(t, window.Tumbling(10*ms, window.Offset(c.offset)), c.ts); !slices.Equal(got, []window.Span{c.want}) {
 			t.Errorf("offset %v, %d: %v, want %v", c.offset, c.ts, got, c.want)
@@ -41,14 +41,14 @@ func TestW01NegativeTimestamps(t *testing.T) {
 
 func TestK17NegativeKafkaTimestamp(t *testing.T) {
 	got := windows(t, window.Tumbling(10*ms), -6795364578871)
-	if want := (window.Span{-6795364578880, -6795364578870}); !slices.Equal(got, []window.Span{want}) {
+	if want := (window.Span{Start: -6795364578880, End: -6795364578870}); !slices.Equal(got, []window.Span{want}) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
 
 func TestW04GapsBetweenWindows(t *testing.T) {
 	a := window.Sliding(3*ms, 5*ms)
-	for ts, want := range map[int64][]window.Span{0: {{0, 3}}, 2: {{0, 3}}, 3: nil, 4: nil, 5: {{5, 8}}, -1: nil, -3: {{-5, -2}}} {
+	for ts, want := range map[int64][]window.Span{0: {{Start: 0, End: 3}}, 2: {{Start: 0, End: 3}}, 3: nil, 4: nil, 5: {{Start: 5, End: 8}}, -1: nil, -3: {{Start: -5, End: -2}}} {
 		if got := windows(t, a, ts); !slices.Equal(got, want) {
 			t.Errorf("%d: %v, want %v", ts, got, want)
 		}
@@ -64,8 +64,8 @@ func TestW04GapsBetweenWindows(t *testing.T) {
 func TestW05FarFromAlignment(t *testing.T) {
 	const ts = 1709315512577
 	for slide, want := range map[time.Duration][]window.Span{
-		800 * ms: {{1709315511200, 1709315512800}, {1709315512000, 1709315513600}},
-		700 * ms: {{1709315511400, 1709315513000}, {1709315512100, 1709315513700}},
+		800 * ms: {{Start: 1709315511200, End: 1709315512800}, {Start: 1709315512000, End: 1709315513600}},
+		700 * ms: {{Start: 1709315511400, End: 1709315513000}, {Start: 1709315512100, End: 1709315513700}},
 	} {
 		if got := windows(t, window.Sliding(1600*ms, slide), ts); !slices.Equal(got, want) {
 			t.Errorf("slide %v: %v, want %v", slide, got, want)
@@ -91,7 +91,7 @@ func TestW05LimitsAreErrors(t *testing.T) {
 func TestW06EndIsExclusive(t *testing.T) {
 	a := window.Tumbling(10 * ms)
 	first, second := windows(t, a, 9)[0], windows(t, a, 10)[0]
-	if first != (window.Span{0, 10}) || second != (window.Span{10, 20}) {
+	if first != (window.Span{Start: 0, End: 10}) || second != (window.Span{Start: 10, End: 20}) {
 		t.Fatalf("%v, %v", first, second)
 	}
 	if first.MaxTimestamp() != 9 || second.MaxTimestamp() != 19 {
@@ -142,7 +142,7 @@ func TestW24FixedOffsetDays(t *testing.T) {
 		return v.UnixMilli()
 	}
 	got := windows(t, window.Tumbling(24*time.Hour, window.Offset(5*time.Hour)), at("2026-03-09T04:30:00Z"))
-	if want := (window.Span{at("2026-03-08T05:00:00Z"), at("2026-03-09T05:00:00Z")}); !slices.Equal(got, []window.Span{want}) {
+	if want := (window.Span{Start: at("2026-03-08T05:00:00Z"), End: at("2026-03-09T05:00:00Z")}); !slices.Equal(got, []window.Span{want}) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
@@ -199,7 +199,7 @@ func naive(size, slide, offset, ts int64) []window.Span {
 	var out []window.Span
 	for s := ts - size + 1; s <= ts; s++ {
 		if ((s-offset)%slide+slide)%slide == 0 {
-			out = append(out, window.Span{s, s + size})
+			out = append(out, window.Span{Start: s, End: s + size})
 		}
 	}
 	return out

@@ -69,9 +69,9 @@ func TestWindowsOfOtherKinds(t *testing.T) {
 		a    window.Assigner
 		want []window.Span
 	}{
-		{window.Cumulative(30*ms, 10*ms), []window.Span{{-30, -10}, {-30, 0}}},
-		{window.Days(time.UTC), []window.Span{{-86_400_000, 0}}},
-		{window.Months(time.UTC), []window.Span{{-31 * 86_400_000, 0}}},
+		{window.Cumulative(30*ms, 10*ms), []window.Span{{Start: -30, End: -10}, {Start: -30, End: 0}}},
+		{window.Days(time.UTC), []window.Span{{Start: -86_400_000, End: 0}}},
+		{window.Months(time.UTC), []window.Span{{Start: -31 * 86_400_000, End: 0}}},
 		{window.Global(), []window.Span{window.Forever()}},
 		{window.Session(ms), nil},
 		{window.Count(1), nil},
