@@ -124,14 +124,15 @@ func (p *program) supervise(x *execution, r *reporter) int {
 			x.engine.Suspend()
 		case o := <-done:
 			quit()
-			if errors.Is(o.err, ErrCanceled) && !x.graph.FailsIfInterrupted {
+			canceled := errors.Is(o.err, ErrCanceled) || errors.Is(o.err, errCanceledByService)
+			if canceled && !x.graph.FailsIfInterrupted {
 				o.err = nil // exit with 0, so that a supervisor does not restart a cancelled job
 			}
 			r.end(o.finishedBefore, o.err)
 			if o.err == nil {
 				return exitDone
 			}
-			if errors.Is(o.err, embedded.ErrInterrupted) || errors.Is(o.err, ErrCanceled) {
+			if errors.Is(o.err, embedded.ErrInterrupted) || canceled {
 				p.report(notFinished, o.err)
 				return exitFailed
 			}

@@ -149,7 +149,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer cancel(nil)
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
-	stopServices := x.startServices(ctx)
+	stopServices := x.startServices(ctx, cancel)
 	ctx = observe.NewContext(ctx, x.recorder)
 	err = redact.Error(x.engine.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka, v.Postgres = x.kafka, x.postgres })))
 	if errors.Is(err, recovery.ErrFinished) {
@@ -157,7 +157,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 		warnOfFixedEnds(x.graph, x.log)
 		finishedBefore, err = true, nil
 	}
-	if failure := redact.Error(stopServices()); failure != nil {
+	if failure := redact.Error(stopServices(err)); failure != nil {
 		if errors.Is(err, embedded.ErrInterrupted) {
 			err = nil // The failure has caused the stop, and must not pass for a mere interruption.
 		}

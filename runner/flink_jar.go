@@ -105,6 +105,9 @@ func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsEr
 	for _, w := range slices.Concat(j.warnings(), j.flinkWarnings()) {
 		p.warn(w)
 	}
+	if len(p.opts.services) > 0 {
+		p.warn("runner.WithService has no effect on Flink, which runs no services and has no live reads: write the results to a sink, and serve them from there")
+	}
 	return &flink.Jar{Job: data, Plan: flink.Plan{
 		Protocol: frame.Version, Fingerprint: job.Fingerprint(layout), Layout: layout,
 		Parallelism: job.Parallelism, MaxParallelism: job.MaxParallelism,

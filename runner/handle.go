@@ -17,7 +17,7 @@ import (
 // ended or is already stopping.
 var ErrEnded = errors.New("the job is no longer running")
 
-// Handle controls a job that [Start] has started. Its methods are safe for concurrent use. The
+// Handle controls a job. [Start] and [HandleOf] return it. Its methods are safe for concurrent use. The
 // job's own functions must not call the methods that wait, because the job would wait for itself.
 //
 // Checkpoint, Savepoint, StopWithSavepoint and DrainWithSavepoint share these rules:
@@ -209,11 +209,18 @@ func (h *Handle) awaitEnd(ctx context.Context) error {
 	case <-h.done:
 	case <-ctx.Done():
 	}
+	if h.hasEnded() {
+		return h.err
+	}
+	return context.Cause(ctx)
+}
+
+func (h *Handle) hasEnded() bool {
 	select {
 	case <-h.done:
-		return h.err
+		return true
 	default:
-		return context.Cause(ctx)
+		return false
 	}
 }
 
