@@ -94,8 +94,17 @@ func partitioner(topic string) func(*kgo.Record, int) int {
 	}
 }
 
-// Produce writes the keys and values of records to a topic, and returns how many records the broker
-// has acknowledged. After an error, the broker may have stored others too.
+// CheckTime returns an error unless t can be the timestamp of a record. Kafka has no negative timestamps, and
+// franz-go counts them in nanoseconds.
+func CheckTime(t time.Time) error {
+	if year := t.UTC().Year(); year < 1970 || year > 2261 {
+		return fmt.Errorf("the timestamp %s is outside the years 1970 to 2261", t.Format(time.RFC3339Nano))
+	}
+	return nil
+}
+
+// Produce writes the keys, values and times of records to a topic, and returns how many records the broker
+// has acknowledged. The zero time stands for the current time. After an error, the broker may have stored others too.
 func (c *Client) Produce(ctx context.Context, topic string, records []Record) (acknowledged int, err error) {
 	if err := CheckTopic(topic); err != nil {
 		return 0, err
@@ -105,7 +114,12 @@ func (c *Client) Produce(ctx context.Context, topic string, records []Record) (a
 		if size := len(r.Key) + len(r.Value); size > MaxRecordBytes {
 			return 0, fmt.Errorf("a record has %d bytes, but the limit is %d", size, MaxRecordBytes)
 		}
-		batch[i] = &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value}
+		if !r.Time.IsZero() {
+			if err := CheckTime(r.Time); err != nil {
+				return 0, err
+			}
+		}
+		batch[i] = &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value, Timestamp: r.Time}
 	}
 	err = c.request(ctx, func(ctx context.Context) error {
 		results := c.kafka.ProduceSync(ctx, batch...)

@@ -74,12 +74,25 @@ func (b *Broker) CreateTopic(topic string, partitions int) {
 
 // Produce writes one record without a key for each value, and returns when the broker has stored
 // them. The records are distributed round-robin over the partitions, and their timestamp is the
-// current time. A value may have up to 1,000,000 bytes.
+// current time. A value may have up to 1,000,000 bytes. To set a key or a timestamp, use ProduceAt.
 func (b *Broker) Produce(topic string, values ...string) {
 	b.t.Helper()
+	b.ProduceAt(topic, time.Time{}, "", values...)
+}
+
+// ProduceAt is like Produce, but gives the records a timestamp and a key. Records with a key go to
+// the partition that Kafka's Java client and package kafka choose for it. The key "" stands for no
+// key, and the zero time for the current time. Any other time must be in the years 1970 to 2261,
+// and is truncated to milliseconds.
+func (b *Broker) ProduceAt(topic string, at time.Time, key string, values ...string) {
+	b.t.Helper()
+	var keyBytes []byte
+	if key != "" {
+		keyBytes = []byte(key)
+	}
 	records := make([]devbroker.Record, len(values))
 	for i, v := range values {
-		records[i].Value = []byte(v)
+		records[i] = devbroker.Record{Key: keyBytes, Value: []byte(v), Time: at}
 	}
 	_, err := b.client.Produce(b.t.Context(), topic, records)
 	b.check(err)

@@ -88,6 +88,7 @@ func TestFailuresNameTheCause(t *testing.T) {
 		"reading t: the topic does not exist": func(b *kafkatest.Broker) { b.Read("t") },
 		"invalid topic name":                  func(b *kafkatest.Broker) { b.Produce("a b", "x") },
 		"the limit is 1000000":                func(b *kafkatest.Broker) { b.Produce("t", strings.Repeat("x", 1_000_001)) },
+		"outside the years 1970 to 2261":      func(b *kafkatest.Broker) { b.ProduceAt("t", time.UnixMilli(-1), "", "x") },
 		"has 0 committed records after 1ms, want 1; reading t": func(b *kafkatest.Broker) {
 			b.Timeout = time.Millisecond
 			b.Await("t", 1)

@@ -9,7 +9,6 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/devbroker"
 )
 
@@ -19,6 +18,12 @@ Write each line of standard input as one record, and print the number of records
 A line ends with LF, CRLF or the end of the input, and may have up to 1,000,000
 bytes. Empty lines are skipped and counted. Records without a key are distributed
 round-robin over the partitions.
+
+The timestamp of a record is the current time. With --timestamp-separator, each
+line starts with its timestamp instead, in RFC 3339 or in milliseconds since 1970.
+The key follows it. With both separators set to "|", a line can be:
+
+  2026-01-01T12:00:00Z|ann|{"units": 3}
 `
 
 // A batch of records is sent when it reaches one of these sizes, or when no more lines are ready.
@@ -37,8 +42,9 @@ type produced struct {
 
 func (p *Program) devProduce(common *flags) action {
 	f := newDevFlags(common, devClientPort)
-	var separator string
-	f.text(&separator, "key-separator", "TEXT", "Split each line at the first TEXT into a key and a value.")
+	var format lineFormat
+	f.text(&format.keySeparator, "key-separator", "TEXT", "Split each line at the first TEXT into a key and a value.")
+	f.text(&format.timeSeparator, "timestamp-separator", "TEXT", "Take the start of each line, up to TEXT, as its timestamp.")
 	return func(ctx context.Context, operands []string) error {
 		topic, err := topicOperand("produce", operands)
 		if err != nil {
@@ -49,7 +55,7 @@ func (p *Program) devProduce(common *flags) action {
 			if p.Interactive {
 				fmt.Fprintln(p.Stderr, "Type one record per line. Ctrl-D ends the input.")
 			}
-			if err := produceLines(ctx, client, p.Stdin, separator, &result); err != nil {
+			if err := produceLines(ctx, client, p.Stdin, format, &result); err != nil {
 				return fmt.Errorf("producing to %s, after %s: %w", result.Topic, humanize.Count(result.Records, "acknowledged record"), err)
 			}
 			return nil
@@ -71,7 +77,7 @@ func (p *Program) devProduce(common *flags) action {
 
 // produceLines writes the lines of in to result.Topic and counts them in result. If a line is
 // invalid, it writes all earlier lines and no later line.
-func produceLines(ctx context.Context, client *devbroker.Client, in io.Reader, separator string, result *produced) error {
+func produceLines(ctx context.Context, client *devbroker.Client, in io.Reader, format lineFormat, result *produced) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	records := make(chan devbroker.Record, batchRecords)
@@ -81,7 +87,7 @@ func produceLines(ctx context.Context, client *devbroker.Client, in io.Reader, s
 	var readErr error
 	go func() {
 		defer close(records)
-		empty, readErr = scanRecords(in, separator, func(r devbroker.Record) bool {
+		empty, readErr = scanRecords(in, format, func(r devbroker.Record) bool {
 			select {
 			case records <- r:
 				return true
@@ -115,21 +121,18 @@ func produceLines(ctx context.Context, client *devbroker.Client, in io.Reader, s
 
 // scanRecords passes a record for each line of in to yield, until yield returns false. It returns
 // the number of empty lines, which have no record.
-func scanRecords(in io.Reader, separator string, yield func(devbroker.Record) bool) (empty int, err error) {
+func scanRecords(in io.Reader, format lineFormat, yield func(devbroker.Record) bool) (empty int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, devbroker.MaxRecordBytes+len("\r\n"))
 	number := 1
 	for ; lines.Scan() && len(lines.Bytes()) <= devbroker.MaxRecordBytes; number++ {
-		r := devbroker.Record{Value: bytes.Clone(lines.Bytes())}
-		if len(r.Value) == 0 {
+		if len(lines.Bytes()) == 0 {
 			empty++
 			continue
 		}
-		if separator != "" {
-			var found bool
-			if r.Key, r.Value, found = bytes.Cut(r.Value, []byte(separator)); !found {
-				return empty, fmt.Errorf("line %d has no key separator %q: %s; add a key, or omit --key-separator", number, separator, printable.Excerpt(lines.Bytes()))
-			}
+		r, err := format.parse(bytes.Clone(lines.Bytes()), number)
+		if err != nil {
+			return empty, err
 		}
 		if !yield(r) {
 			return empty, nil

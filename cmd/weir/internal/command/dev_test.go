@@ -95,6 +95,28 @@ func TestDevProduceStopsAtAnInvalidLine(t *testing.T) {
 	b.prints("k: a=b\n", "consume", "t", "--key-separator", ": ")
 }
 
+func TestDevProduceSetsTimestamps(t *testing.T) {
+	t.Parallel()
+	b := startDev(t, t.TempDir())
+	produce := func(input string) result {
+		return b.dev(input, "produce", "t", "--timestamp-separator", "|", "--key-separator", "|")
+	}
+	produce("2026-01-01T13:00:00.25+01:00|ann|a|b\n1500|bo|c\n").want(t, exitDone, "2 records")
+	for line, want := range map[string]string{
+		"a":                        "line 1 has no timestamp separator",
+		"1500|a":                   "line 1 has no key separator",
+		"noon|k|a":                 "line 1: invalid timestamp",
+		"-1|k|a":                   "outside the years 1970 to 2261",
+		"1767268800000000|k|a":     "outside the years 1970 to 2261",
+		"0001-01-01T00:00:00Z|k|a": "outside the years 1970 to 2261",
+	} {
+		produce(line).want(t, exitFailed, want)
+	}
+	b.prints(`{"key":"ann","offset":0,"partition":0,"timestamp":"2026-01-01T12:00:00.250Z","value":"a|b"}
+{"key":"bo","offset":1,"partition":0,"timestamp":"1970-01-01T00:00:01.500Z","value":"c"}
+`, "consume", "t", "--output", "json")
+}
+
 func TestDevConsumeEscapesOnlyOnATerminal(t *testing.T) {
 	t.Parallel()
 	b := startDev(t, t.TempDir())
@@ -145,13 +167,20 @@ func TestDevNamesTheRemedy(t *testing.T) {
 func FuzzDevInput(f *testing.F) {
 	f.Add("k=v\r\n\nlast", "=")
 	f.Add("clicks:4", "")
+	f.Add("1500|a\n2026-01-01T12:00:00Z|b", "|")
 	f.Fuzz(func(t *testing.T, input, separator string) {
 		if name, partitions, err := parseTopicFlag(input); err == nil && (name == "" || partitions < 1) {
 			t.Errorf("accepted topic %q with %d partitions", name, partitions)
 		}
-		_, _ = scanRecords(strings.NewReader(input), separator, func(r devbroker.Record) bool {
+		_, _ = scanRecords(strings.NewReader(input), lineFormat{keySeparator: separator}, func(r devbroker.Record) bool {
 			if line := string(r.Key) + separator + string(r.Value); line == "" || strings.Contains(line, "\n") || !strings.Contains(input, line) {
 				t.Errorf("the record %q is not a line of the input", line)
+			}
+			return true
+		})
+		_, _ = scanRecords(strings.NewReader(input), lineFormat{timeSeparator: separator}, func(r devbroker.Record) bool {
+			if separator != "" && r.Time.UnixNano() < 0 {
+				t.Errorf("accepted the timestamp %v", r.Time)
 			}
 			return true
 		})
