@@ -3,8 +3,9 @@
 //
 // [Count], [Sum], [SumFloat], [Avg], [Variance], [StdDev], [Min], [Max], [First], [Last], [Top], [TopFunc] and
 // [DistinctExact] are exact. [QuantileOf], [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their
-// error. [Collect] keeps all values, [Reduce] applies your own function, [Fields] combines several aggregators into
-// a struct, and [Filter] gives an aggregator a condition. For anything else, implement [Aggregator].
+// error. [Collect] keeps all values. [Reduce] applies your own function to the records, and [ReduceOf] to a field of any
+// type, such as a decimal. [Fields] combines several aggregators into a struct, and [Filter] gives an aggregator a
+// condition. For anything else, implement [Aggregator].
 //
 // # No records
 //

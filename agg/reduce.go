@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/codec"
 )
 
-// Folded is the accumulator of Reduce.
+// Folded is the accumulator of Reduce and ReduceOf.
 type Folded[T any] struct {
 	Value T
 	// Seen is true if Value is set.
@@ -15,7 +15,7 @@ type Folded[T any] struct {
 
 // Reduce combines records pairwise with f, which must be associative. When the slices of a window
 // are merged, the earlier slice is the first argument. T can be any type that state can store. f may
-// modify and return its first argument.
+// modify and return its first argument. To reduce one field of the records, use [ReduceOf].
 func Reduce[T any](f func(a, b T) T) Aggregator[T, Folded[T], T] { return reduce[T]{f} }
 
 type reduce[T any] struct{ f func(a, b T) T }

@@ -112,14 +112,18 @@ func TestAccumulatorsWithPointersEqualTheModel(t *testing.T) {
 		"own":    {everyAggregate(priceCounts{}, strings.Clone), byModel(func(s stats) string { return s.Both.First })},
 		"nested": {everyAggregate(fields, describe), byModel(describe)},
 	} {
-		got, want := resultsThroughRestores(t, jobs[0]), resultsThroughRestores(t, jobs[1])
-		if len(got) != len(want) || len(want) < 1000 {
-			t.Fatalf("%s: got %d results, want %d", name, len(got), len(want))
-		}
-		for i := range want {
-			if got[i] != want[i] {
-				t.Fatalf("%s: got %s, want %s", name, got[i], want[i])
-			}
+		expectEqualResults(t, name, jobs[0], jobs[1])
+	}
+}
+
+func expectEqualResults(t *testing.T, name string, job, model func(bids) bids) {
+	got, want := resultsThroughRestores(t, job), resultsThroughRestores(t, model)
+	if len(got) != len(want) || len(want) < 1000 {
+		t.Fatalf("%s: got %d results, want %d", name, len(got), len(want))
+	}
+	for i := range want {
+		if got[i] != want[i] {
+			t.Fatalf("%s: got %s, want %s", name, got[i], want[i])
 		}
 	}
 }

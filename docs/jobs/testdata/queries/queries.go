@@ -108,9 +108,8 @@ func firstItems(orders Orders) table.Table[int64, []int64] {
 
 // firstName returns the minimum of the customers' names.
 func firstName(customers Customers) table.Table[struct{}, string] {
-	names := table.Map(customers, func(_ int64, c Customer) string { return c.Name })
-	least := agg.Reduce(func(a, b string) string { return min(a, b) })
-	return table.GroupBy(names, "least", func(string) struct{} { return struct{}{} }, least)
+	least := agg.ReduceOf(func(c Customer) string { return c.Name }, func(a, b string) string { return min(a, b) })
+	return table.GroupBy(customers, "least", func(Customer) struct{} { return struct{}{} }, least)
 }
 
 // discounted counts each customer's orders with a coupon. A customer without such an order has the count 0.
@@ -121,9 +120,8 @@ func discounted(orders Orders) table.Table[int64, int64] {
 
 // spending returns the exact sum of each customer's prices.
 func spending(orders Orders) table.Table[int64, string] {
-	add := func(a, b Order) Order { return Order{Price: addDecimals(a.Price, b.Price)} }
-	sums := table.GroupBy(orders, "sums", Order.customer, agg.Reduce(add))
-	return table.Map(sums, func(_ int64, sum Order) string { return sum.Price })
+	price := func(o Order) string { return o.Price }
+	return table.GroupBy(orders, "sums", Order.customer, agg.ReduceOf(price, addDecimals))
 }
 
 func addDecimals(a, b string) string {
