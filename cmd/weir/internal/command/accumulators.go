@@ -100,12 +100,20 @@ func readPair(kinds []string, described accschema.Schema, src []byte) (r codec.R
 	}
 	for i, name := range []string{"First", "Second"} {
 		value := readAccumulator(kinds[i], schemas[i], parts[i])
-		if kinds[i] == "count" || kinds[i] == "sum" {
+		switch {
+		case kinds[i] == "count" || kinds[i] == "sum":
 			value = decodeOrKeep(integer, parts[i])
+		case schemas[i].Layout != "":
+			value = decodeOrKeep(layoutFormat(schemas[i].Layout), parts[i])
 		}
 		r = append(r, codec.Field{Name: name, Value: hexIfBytes(value)})
 	}
 	return r, true
+}
+
+// layoutFormat returns the format of a part of a fixed size.
+func layoutFormat(layout string) codec.Format {
+	return savepoint.AccumulatorFormat(savepoint.State{Format: codec.Format{Schema: layout}})
 }
 
 // partOf returns the description of a part in stored order, which is zero if the snapshot has none.
@@ -121,7 +129,7 @@ func readFields(members string, described accschema.Schema, src []byte) (r codec
 	for i, member := range splitOutsideBrackets(members, ',') {
 		name, kind, _ := strings.Cut(strings.TrimSpace(member), ": ")
 		words := splitOutsideBrackets(kind, ' ')
-		layout := savepoint.AccumulatorFormat(savepoint.State{Format: codec.Format{Schema: words[len(words)-1]}})
+		layout := layoutFormat(words[len(words)-1])
 		var value any
 		if size := codec.FixedSize(layout); len(words) > 1 && size > 0 {
 			if size > len(src) {

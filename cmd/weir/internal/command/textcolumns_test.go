@@ -2,6 +2,8 @@ package command
 
 import (
 	"encoding/binary"
+	"errors"
+	"math/big"
 	"slices"
 	"strings"
 	"testing"
@@ -117,6 +119,26 @@ func TestSketchesAreShownAsEstimates(t *testing.T) {
 		if got := cell(readAccumulator(a.Kind(), accschema.Schema{}, acc)); got != want {
 			t.Errorf("%s: got %s, want %s", a.Kind(), got, want)
 		}
+	}
+}
+
+func TestInspectDecodesReducedValues(t *testing.T) {
+	type totals struct {
+		Small int64
+		Both  agg.Both[int64, *big.Rat]
+	}
+	small := agg.ReduceOf(func(n int64) int64 { return n }, func(a, b int64) int64 { return a + b })
+	thirds := agg.ReduceOf(func(n int64) *big.Rat { return big.NewRat(n, 3) }, func(a, b *big.Rat) *big.Rat { return a.Add(a, b) })
+	a := agg.Fields(
+		agg.Into(func(r *totals) *int64 { return &r.Small }, small),
+		agg.Into(func(r *totals) *agg.Both[int64, *big.Rat] { return &r.Both }, agg.Pair(small, thirds)))
+	var acc []byte
+	if err := errors.Join(a.Add(&acc, 1), a.Add(&acc, 4)); err != nil {
+		t.Fatal(err)
+	}
+	const want = `{"Both":{"First":{"Value":5,"Seen":true},"Second":{"Value":"5/3","Seen":true}},"Small":{"Value":5,"Seen":true}}`
+	if got := cell(readAccumulator(a.Kind(), accschema.Of(a), acc)); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
