@@ -58,13 +58,17 @@ func (r *rig) add(t testing.TB, v record) {
 // read returns up to n records from a time on.
 func (r *rig) read(t testing.TB, from int64, n int) (all []record) {
 	for it := r.Timeline.From(from); it != nil && len(all) < n; it = r.Timeline.Next() {
-		v, err := r.Get(it)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, record{it.Time, it.Note, *erased.As[string](v)})
+		all = append(all, record{it.Time, it.Note, r.value(t, it)})
 	}
 	return all
+}
+
+func (r *rig) value(t testing.TB, it *Item) string {
+	v, err := r.Get(it)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return *erased.As[string](v)
 }
 
 func (r *rig) all(t testing.TB) []record { return r.read(t, math.MinInt64, math.MaxInt) }
@@ -124,6 +128,9 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 		case k < 100:
 			if got := r.read(t, at, 70); !slices.Equal(got, want[:min(70, len(want))]) {
 				t.Fatalf("step %d: from %d: got %v", i, at, got)
+			}
+			if it, i := r.Last(at), index(at+1)-1; (it == nil) != (i < 0) || it != nil && r.value(t, it) != model[i].value {
+				t.Fatalf("the last record up to %d is %v", at, it)
 			}
 		case k < 130:
 			for n, it := 0, r.Timeline.From(at); it != nil && n < 70; n, it = n+1, r.Timeline.Next() {
