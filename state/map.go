@@ -107,7 +107,6 @@ func (m *Map[K, V]) Clear() error {
 	p, err := m.c.Current()
 	if err == nil && m.c.Field.Has(p) {
 		m.c.Field.Clear(p, m.c.Cursor.Arena)
-		m.c.Maps.ForgetWalks(m.c.Slot(p))
 	} else if err == nil {
 		m.c.ClearOnDisk(p)
 	}

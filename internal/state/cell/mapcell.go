@@ -212,7 +212,6 @@ func (c *Map[K]) Remove(k K) error {
 func (c *Map[K]) removeAt(s *hashmap.Slot, i int) {
 	if s.Count == 1 {
 		c.clear(c.Cursor.P, c.Cursor.Arena)
-		c.Maps.ForgetWalks(s)
 		return
 	}
 	c.Maps.Remove(s, c.Cursor.Arena, i)
@@ -263,6 +262,7 @@ func (c *Map[K]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
 
 func (c *Map[K]) clear(p entry.Ptr, a *memory.Arena) {
 	c.Maps.Drop(c.Slot(p), a)
+	c.Maps.ForgetWalks(c.Slot(p))
 	*entry.Bits(p) &^= c.Field.Bit
 }
 
