@@ -17,9 +17,9 @@ import (
 //
 // A restore may change d. The windows that had expired stay closed.
 //
-// Dedupe accepts the option too; see DedupeInEventTime.
+// Dedupe and the temporal joins accept the option too; see DedupeInEventTime and TemporalJoin.
 func AllowedLateness(d time.Duration) Option {
-	return option{Name: "AllowedLateness", Owners: "windows and Dedupe", Value: d, Neutral: d == 0}
+	return option{Name: "AllowedLateness", Owners: "windows, Dedupe and temporal joins", Value: d, Neutral: d == 0}
 }
 
 // Trigger sets when the windows of an operator fire, instead of at their end. It applies to all

@@ -69,6 +69,11 @@ func (c *Ctx[K, Out]) Domain() TimeDomain {
 	return EventTime
 }
 
+// Forget removes all keyed state and all timers that the function has for the current key. The function may set new ones
+// afterwards. The windows of ProcessWindow stay; see ForgetWhen. So does raw state, whose keys only the function knows.
+// Without a current key, Forget returns state.ErrNoKey.
+func (c *Ctx[K, Out]) Forget() error { return c.call.Forget() }
+
 // Context returns a context that is canceled when the attempt ends.
 func (c *Ctx[K, Out]) Context() context.Context { return c.call.Op.Context.Context }
 

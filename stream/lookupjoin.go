@@ -3,9 +3,6 @@ package stream
 import (
 	"math"
 	"time"
-
-	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/operator/declare"
 )
 
 // KeepForever is the duration with which TemporalJoin and LatestJoin never remove the value of a key
@@ -16,7 +13,5 @@ const KeepForever time.Duration = math.MaxInt64
 // isDeletion returns true is not a value: it ends the previous value of its key. In table.Latest, such a
 // record deletes the row of its key. With LatestBy, it removes the record that it would replace.
 func DeleteWhen[B any](isDeletion func(B) bool) Option {
-	return option{Name: "DeleteWhen", Owners: "temporal joins, latest joins and LatestBy", Value: declare.Predicate{
-		Given: isDeletion, Holds: func(v erased.Ref) bool { return isDeletion(*erased.As[B](v)) },
-	}}
+	return option{Name: "DeleteWhen", Owners: "temporal joins, latest joins and LatestBy", Value: predicate(isDeletion)}
 }

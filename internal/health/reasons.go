@@ -33,6 +33,7 @@ const (
 	Conflict
 	Filtered
 	OtherTable
+	ForgetRequest
 
 	// Reasons is the number of reasons, so that "range Reasons" visits all of them.
 	Reasons
@@ -209,6 +210,10 @@ var descriptions = [Reasons]Description{
 	OtherTable: {
 		Name: "other-table", Class: Intended, Text: "for other tables",
 		Advice: "Each table receives all records of its database, and keeps its own.",
+	},
+	ForgetRequest: {
+		Name: "forget-request", Class: Intended, Counter: "forgetRequests", Text: "taken as a request to forget a key",
+		Advice: "The function of stream.ForgetWhen has returned true.",
 	},
 }
 

@@ -18,6 +18,10 @@ import (
 type Factory struct {
 	// Reads is nil if the operator has no state for live reads.
 	Reads *liveread.Target
+	// Forgets has the function of stream.ForgetWhen for each input whose requests Keyed handles, or nil. If
+	// PassesRequests is true, the requests then go to the main output.
+	Forgets        [2]func(erased.Ref) bool
+	PassesRequests bool
 
 	id string
 	// declared is the registry in which the states were declared when the job was built.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -99,6 +100,8 @@ type Node struct {
 	Calls Calls
 	// ResultsHaveKeys is true for a keyed operator whose results have the type and the keys of its records.
 	ResultsHaveKeys bool
+	// Forgets has the function of stream.ForgetWhen for each input, or nil.
+	Forgets [2]func(record erased.Ref) bool
 	// WatermarkDelay is subtracted from the watermarks that leave the node's stage, except the final one.
 	// It is in milliseconds. A node with a delay heads its stage, and its main output leaves the stage.
 	WatermarkDelay int64

@@ -228,8 +228,27 @@ func (w *aggregatingWriter) mayAggregate(b *Rows) bool {
 	if !w.idleness.rejoined(w.channels) {
 		return false
 	}
+	if w.node != nil && w.mayHaveRequest(b) {
+		return false
+	}
 	// The consumer can divert only a record that it receives unchanged.
 	return !w.diverts() || w.passesScreen(b)
+}
+
+// mayHaveRequest reports whether a record of b asks the consumer to forget its key. If the function that tells so fails,
+// the consumer reports that.
+func (w *aggregatingWriter) mayHaveRequest(b *Rows) (found bool) {
+	isRequest := w.node.Forgets[0]
+	if isRequest == nil {
+		return false
+	}
+	err := CallUser(func() error {
+		for i := 0; i < b.Len() && !found; i++ {
+			found = isRequest(b.Val(i))
+		}
+		return nil
+	}, false)
+	return found || err != nil
 }
 
 // passesScreen reports whether the consumer would divert no record of b because of a user function.

@@ -171,11 +171,17 @@ func (s *screen) check(b *Rows, i int, hasKey *bool) error {
 		return errUnstableKey
 	}
 	*hasKey = true
-	err := s.checkTime(b.Times[i])
-	if check := s.context.Failures.Checks[s.input()]; check.Run != nil && err == nil {
+	if err := s.checkTime(b.Times[i]); err != nil {
+		return err
+	}
+	// A request to forget a key may have only that key, and the operator's functions never see it.
+	if isRequest := s.node.Forgets[s.input()]; isRequest != nil && isRequest(b.Val(i)) {
+		return nil
+	}
+	if check := s.context.Failures.Checks[s.input()]; check.Run != nil {
 		return check.Run(b.Val(i))
 	}
-	return err
+	return nil
 }
 
 // failsScreen reports whether a screen would divert r, on which the operator has failed.

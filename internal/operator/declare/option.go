@@ -52,6 +52,16 @@ func (c *Call) TakeLateness() time.Duration {
 	return d
 }
 
+// LatenessMillis checks and describes a result of TakeLateness, and returns it in milliseconds.
+func (c *Call) LatenessMillis(d time.Duration) int64 {
+	if d < 0 {
+		c.Failf("the allowed lateness %v must not be negative", d)
+	} else if d > 0 {
+		c.Describe("allowed lateness", d)
+	}
+	return c.Millis("the allowed lateness", d)
+}
+
 // TakeMigrations takes the options stream.MigrateAccumulator.
 func (c *Call) TakeMigrations() (opts []state.Option) {
 	for _, o := range c.takeIf(func(o Option) bool { return o.Name == "MigrateAccumulator" }) {

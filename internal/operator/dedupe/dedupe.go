@@ -48,15 +48,9 @@ func Add(c *declare.Call, ttl time.Duration) declare.Stream {
 	if ttl < time.Millisecond {
 		c.Failf("a time to live of %v is too short; give at least a millisecond", ttl)
 	}
-	s.lateness = c.Millis("the allowed lateness", lateness)
-	switch {
-	case lateness == 0:
-	case lateness < 0:
-		c.Failf("the allowed lateness %v must not be negative", lateness)
-	case !s.eventTime:
+	s.lateness = c.LatenessMillis(lateness)
+	if lateness > 0 && !s.eventTime {
 		c.Failf("no record is late on the wall clock; add DedupeInEventTime or remove AllowedLateness")
-	default:
-		c.Describe("allowed lateness", lateness)
 	}
 	c.Describe("clock", "processing time")
 	if s.eventTime {
@@ -66,6 +60,8 @@ func Add(c *declare.Call, ttl time.Duration) declare.Stream {
 	c.ResultsHaveKeys = true
 	c.UsesReadUntil = !s.eventTime
 	c.Keyed(c.In[0].Records, s.newOperator)
+	c.ForgetOnRequest()
+	c.Factory.PassesRequests = true
 	s.lateTag = c.DeclareLate()[0]
 	if s.lateTag != "" && !s.eventTime {
 		c.Failf("no record is late on the wall clock; add DedupeInEventTime or remove LateTo")

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -24,6 +25,9 @@ type Call struct {
 	// keyed is nil on a stream without keys. key is Instance.Key.
 	keyed *operator.Keyed
 	key   erased.Ref
+	// ownFields has the states of the function if windowed is true, in which case the others belong to a window operator.
+	ownFields []*entry.Field
+	windowed  bool
 	// mayVisit is true where EachKey is allowed.
 	mayVisit bool
 	// skipped counts the records for side outputs without a consumer, nil before the first.
@@ -54,6 +58,19 @@ func (c *Call) EachKey(fn func() error) error {
 	})
 	c.clearKey()
 	return err
+}
+
+// Forget implements that method of stream.Ctx.
+func (c *Call) Forget() error {
+	switch {
+	case c.keyed == nil || c.keyed.Cursor.P == nil:
+		return cell.ErrNoKey
+	case c.windowed:
+		c.keyed.ClearFields(c.ownFields)
+	default:
+		c.keyed.ClearKey()
+	}
+	return nil
 }
 
 // Side returns the output of a tag for stream.EmitTo, or nil if the record is skipped.

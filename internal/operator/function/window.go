@@ -22,13 +22,16 @@ var errWindowTimers = errors.New("a window function cannot have timers or the me
 func (w *Window) Declare(op *operator.Keyed, timers []entry.Domain, construct func() Instance) error {
 	w.f.spec = &spec{keyed: true, windowed: true}
 	w.f.spec.construct = func(r *state.Registry) Instance {
+		cells := (*cell.Registry)(r)
+		builtIn := len(cells.Fields())
 		instance := construct()
-		instance.Call.keyed = op
-		if len((*cell.Registry)(r).TimerDomains()) > 0 || instance.OnTimer != nil {
+		instance.Call.keyed, instance.Call.windowed = op, true
+		instance.Call.ownFields = cells.Fields()[builtIn:]
+		if len(cells.TimerDomains()) > 0 || instance.OnTimer != nil {
 			instance.Err = errors.Join(instance.Err, errWindowTimers)
 		}
 		for _, domain := range timers {
-			(*cell.Registry)(r).DeclareTimers(domain)
+			cells.DeclareTimers(domain)
 		}
 		return instance
 	}

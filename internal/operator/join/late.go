@@ -19,6 +19,12 @@ func newLateInput(o *operator.Keyed, input int, tags [2]string) lateInput {
 	return lateInput{o.NewLate(tags[input], missed, "stream."+declare.LateOptions[input]), input}
 }
 
+// newLateRecords returns the first input of a temporal join.
+func newLateRecords(o *operator.Keyed, tags [2]string) lateInput {
+	const missed = "it arrived on the first stream after the watermark, less the allowed lateness, had reached %s"
+	return lateInput{o.NewLate(tags[0], missed, "stream.AllowedLateness, or stream.LateFirstTo"), 0}
+}
+
 // newLateVersions returns the second input of a temporal join, whose late records are applied and not dropped.
 func newLateVersions(o *operator.Keyed, tags [2]string) lateInput {
 	const missed = "it arrived after the records up to %s had been joined, and applies only to later records"

@@ -2,6 +2,7 @@ package join
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
 
@@ -22,6 +24,10 @@ type temporalSpec struct {
 	Function
 	retention  lookupSpan
 	isDeletion func(erased.Ref) bool
+	// isRequest is the function of stream.ForgetWhen, or nil.
+	isRequest func(erased.Ref) bool
+	// lateness is the value of stream.AllowedLateness in milliseconds.
+	lateness int64
 	// lateTags holds the tag of each input for late records, or "".
 	lateTags [2]string
 }
@@ -30,6 +36,8 @@ type temporalSpec struct {
 func Temporal(c *declare.Call, retention time.Duration, f Function) declare.Stream {
 	f.declare(c)
 	s := &temporalSpec{Function: f, retention: newLookupSpan(c, "the retention", retention, time.Millisecond), isDeletion: takeDeletions(c)}
+	s.isRequest = c.TakeForgetWhen(1)[0]
+	s.lateness = c.LatenessMillis(c.TakeLateness())
 	c.StoresValues = true
 	c.JoinInEventTime()
 	c.Describe("retention", s.retention)
@@ -59,10 +67,10 @@ func (s *temporalSpec) changedFrom(detail string) ([]change.Note, error) {
 
 // temporalOp is the operator of the temporal joins. Each key has a timeline of waiting records, a
 // timeline of versions, and one timer: at or before the time of its first record, and the time at
-// which its first version ends.
+// which its first version is removed.
 //
-// The records of a key are joined in time order, so a version that has ended at the time of one
-// record is not needed for any other, and the valid version is always the first.
+// The waiting records of a key are joined in time order, so a version that has ended at the time of one
+// of them is needed only for the allowed lateness.
 type temporalOp struct {
 	operator.Keyed
 	spec              *temporalSpec
@@ -72,46 +80,9 @@ type temporalOp struct {
 	late              [2]lateInput
 	unmatched         *stage.Tally
 	pairs             operator.Pairs
-}
-
-// temporalVersions is the versions of the current key. The note of a deletion is 1.
-type temporalVersions struct {
-	line      *timeline.Timeline
-	retention lookupSpan
-}
-
-// first returns the first version, or nil, and the time from which it is not needed. ends is false
-// if there is no such time.
-//
-// A deletion is kept for the retention, so that a late version from before it does not bring the
-// key back. Without a retention that would be forever, so it is removed at its own time.
-func (v temporalVersions) first() (it *timeline.Item, end int64, ends bool) {
-	if it = v.line.First(); it == nil {
-		return nil, 0, false
-	}
-	if end, ends = v.retention.after(it.Time); !ends && it.Note == 1 {
-		return it, it.Time, true
-	}
-	if next := v.line.Next(); next != nil && (!ends || next.Time < end) {
-		return it, next.Time, true
-	}
-	return it, end, ends
-}
-
-// advance removes the versions that have ended at t. It returns the version that is valid at t, or
-// nil.
-func (v temporalVersions) advance(t int64) *timeline.Item {
-	for {
-		it, end, ends := v.first()
-		switch {
-		case ends && end <= t:
-			v.line.RemoveFirst()
-		case it == nil || it.Time > t || it.Note == 1:
-			return nil
-		default:
-			return it
-		}
-	}
+	// removed is the time up to which earlier runs have removed the versions that had ended. It keeps a raised lateness
+	// from admitting a record whose version is gone.
+	removed int64
 }
 
 func (o *temporalOp) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -120,7 +91,7 @@ func (o *temporalOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	versions := timeline.Config{Name: "versions", Detail: fmt.Sprintf("(retention %v)", s.retention), Changed: s.changedFrom, Note: timeline.Flag, NoteName: "Deleted"}
 	o.records = timeline.Declare(&o.Cursor, timeline.Config{Name: "records", Waits: true}, s.types[0].In(r))
 	o.versions = timeline.Declare(&o.Cursor, versions, s.types[1].In(r))
-	o.table, o.emitPair = temporalVersions{o.versions.Timeline, s.retention}, s.bind(&o.Keyed)
+	o.table, o.emitPair = temporalVersions{o.versions.Timeline, s.retention, s.lateness}, s.bind(&o.Keyed)
 	o.In[0].Receive = o.Loop(o.addRecord)
 	o.In[1].Receive = o.Loop(o.addVersion)
 	o.OnTimer = o.onTimer
@@ -130,7 +101,11 @@ func (o *temporalOp) DeclareStates(r *state.Registry) (operator.States, error) {
 
 func (o *temporalOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
-	o.late = [2]lateInput{newLateInput(&o.Keyed, 0, o.spec.lateTags), newLateVersions(&o.Keyed, o.spec.lateTags)}
+	o.late = [2]lateInput{newLateRecords(&o.Keyed, o.spec.lateTags), newLateVersions(&o.Keyed, o.spec.lateTags)}
+	o.removed = math.MinInt64
+	if c.Restore != nil {
+		o.removed = min(c.Restore.Expiry.Removed, o.Watermark)
+	}
 	o.unmatched = o.DeferredTally(health.NoVersion).Exported()
 	o.CountPairs(&o.pairs, true)
 	if _, changed := o.ChangedDetail("versions"); err != nil || !changed {
@@ -142,19 +117,34 @@ func (o *temporalOp) Open(c *stage.Context) error {
 	})
 }
 
+// earliest returns the time before which a record is too late.
+func (o *temporalOp) earliest() int64 { return max(o.removed, o.table.earliest(o.Watermark)) }
+
+// Snapshot implements stage.Operator. Without an expiry, a restore takes the watermark for it.
+func (o *temporalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.Keyed.Snapshot(b)
+	if earliest := o.earliest(); part.Watermark != nil && earliest < o.Watermark {
+		part.Expiry = &snapshot.Expiry{Closed: earliest, Removed: earliest}
+	}
+	return part, err
+}
+
 func (o *temporalOp) addRecord(rows *stage.Rows, i int) error {
 	a, ts := rows.Val(i), rows.Times[i]
 	switch {
-	case ts < o.Watermark || ts == connector.NoTimestamp:
-		return o.late[0].reject(a, ts, o.Watermark)
-	case ts == o.Watermark:
-		return o.emit(a, ts)
+	case ts == connector.NoTimestamp:
+		return declare.NoTimestamp(0)
+	case ts > o.Watermark:
+		o.Schedule(entry.EventTime, ts)
+		return o.records.Add(ts, 0, a)
+	case ts < o.earliest() && !o.isRequest(a):
+		return o.late[0].reject(a, ts, o.earliest())
 	}
-	if err := o.records.Add(ts, 0, a); err != nil {
-		return err
-	}
-	o.Schedule(entry.EventTime, ts)
-	return nil
+	return o.emit(a, ts)
+}
+
+func (o *temporalOp) isRequest(a erased.Ref) bool {
+	return o.spec.isRequest != nil && o.spec.isRequest(a)
 }
 
 func (o *temporalOp) addVersion(rows *stage.Rows, i int) error {
@@ -175,14 +165,17 @@ func (o *temporalOp) addVersion(rows *stage.Rows, i int) error {
 }
 
 func (o *temporalOp) scheduleVersions() {
-	if _, end, ends := o.table.first(); ends {
-		o.Schedule(entry.EventTime, end)
+	if at, ok := o.table.nextRemoval(); ok {
+		o.Schedule(entry.EventTime, at)
 	}
 }
 
 // emit joins a record. No earlier record of its key may be waiting.
 func (o *temporalOp) emit(a erased.Ref, ts int64) error {
-	it := o.table.advance(ts)
+	if o.isRequest(a) {
+		return o.forget(a, ts)
+	}
+	it := o.table.validAt(ts)
 	if it == nil {
 		return o.emitUnmatched(a, ts)
 	}
@@ -192,6 +185,20 @@ func (o *temporalOp) emit(a erased.Ref, ts int64) error {
 	}
 	o.pairs.Found++
 	return o.emitPair(a, b, 0, ts, ts)
+}
+
+// forget handles a request of stream.ForgetWhen. Later versions stay, so that the result does not depend on which
+// input is read first.
+func (o *temporalOp) forget(request erased.Ref, ts int64) error {
+	o.versions.RemoveThrough(ts)
+	if o.records.Len()+o.versions.Len() == 0 {
+		o.ClearKey() // The timer for a removed version would keep the key.
+	}
+	if o.spec.outer[0] {
+		return o.emitPair(request, erased.Ref{}, 0, ts, ts)
+	}
+	o.Context.Tally(health.ForgetRequest).Add(1, nil)
+	return nil
 }
 
 // emitUnmatched handles a record for which no version is valid.
@@ -210,7 +217,7 @@ func (o *temporalOp) emitUnmatched(a erased.Ref, ts int64) error {
 }
 
 // onTimer joins the records up to at. It then removes the versions that neither a waiting record
-// nor a record at the watermark needs.
+// nor a record within the allowed lateness needs.
 func (o *temporalOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	needed := o.Watermark
 	for it := o.records.First(); it != nil; it = o.records.First() {

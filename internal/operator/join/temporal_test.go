@@ -1,6 +1,7 @@
 package join_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -98,4 +99,60 @@ func TestInvalidTemporalJoins(t *testing.T) {
 	expectError(t, h.Try(func() { h.PushAt(time.Time{}, r("a", 0)) }), "first stream: record has no timestamp")
 	h = start(t, temporal(false, ms))
 	expectError(t, h.Try(func() { h.PushSecondAt(time.Time{}, r("v", 0)) }), "second stream: record has no timestamp")
+}
+
+func TestLateRecordGetsTheVersionOfItsTime(t *testing.T) {
+	onBothBackends(t, func(t *testing.T, backend streamtest.Option) {
+		h := start(t, temporal(true, 30*ms, append(keepLate, stream.AllowedLateness(50*ms))...), backend)
+		late := streamtest.Side(h.Harness, lateFirst)
+		h.PushSecond(r("v", 10), r("v", 20), r("again", 20), r("del", 25), r("v", 28), r("v", 70))
+		h.Watermark(at(65))
+		h.Push(r("a", 58), r("a", 57), r("a", 25), r("a", 24), r("a", 15), r("a", 14))
+		expect(t, h, "a58+- @58", "a57+v28 @57", "a25+- @25", "a24+again20 @24", "a15+v10 @15")
+		late.Expect(r("a", 14))
+		h.Watermark(at(149))
+		expectKeys(t, h, temporalStates, 1)
+		h.Watermark(at(150))
+		expectKeys(t, h, temporalStates)
+	})
+}
+
+func TestRaisedLatenessAdmitsNoRecordWhoseVersionIsGone(t *testing.T) {
+	for _, before := range []int64{0, 20} {
+		old := start(t, temporal(true, stream.KeepForever, stream.AllowedLateness(time.Duration(before)*ms)))
+		old.PushSecond(r("v", 10), r("v", 100-before))
+		old.Watermark(at(100))
+		h := start(t, temporal(true, stream.KeepForever, append(keepLate, stream.AllowedLateness(time.Hour))...), streamtest.From(old.Snapshot()))
+		late := streamtest.Side(h.Harness, lateFirst)
+		h.Watermark(at(200))
+		h.Rescale(2)
+		h.Push(r("a", 99-before), r("a", 100-before))
+		h.Expect(inner(r("a", 100-before), r("v", 100-before)))
+		late.Expect(r("a", 99-before))
+	}
+}
+
+func TestRequestRemovesTheVersionsUpToItsTime(t *testing.T) {
+	forget := stream.ForgetWhen(func(v rec) bool { return strings.HasPrefix(v.Name, "forget") })
+	onBothBackends(t, func(t *testing.T, backend streamtest.Option) {
+		h := start(t, temporal(true, stream.KeepForever, forget, stream.AllowedLateness(50*ms)), backend)
+		h.Push(r("a", 30), r("a", 21), r("forget", 20), r("a", 19))
+		h.PushSecond(r("v", 10), r("v", 30))
+		h.Watermark(at(40))
+		expect(t, h, "a19+v10 @19", "forget20+- @20", "a21+- @21", "a30+v30 @30")
+		h.Push(r("a", 15))
+		expect(t, h, "a15+- @15")
+
+		h.Watermark(at(1000))
+		h.Push(r("forget", 35)) // It is beyond the allowed lateness.
+		expect(t, h, "forget35+- @35")
+		expectKeys(t, h, temporalStates)
+	})
+	h := start(t, temporal(false, time.Hour, forget))
+	h.Push(r("forget", 20))
+	h.End()
+	h.Expect()
+	if h.Counter("forgetRequests") != 1 || h.Counter("recordsUnmatched") != 0 {
+		t.Error("an inner join does not count a request as such")
+	}
 }

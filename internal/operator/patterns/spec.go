@@ -82,6 +82,7 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	c.Describe("pattern", s.pattern)
 	c.Describe("max partial matches", s.limit)
 	c.Keyed(out, func() operator.Stateful { return &matchOp{spec: s} })
+	c.ForgetOnRequest()
 	s.lateTag = c.DeclareSide("LateTo", "records", s.stored.Reflect)
 	s.timeoutTag, s.shedTag = c.DeclareSide("TimedOutTo", "matches", matches), c.DeclareSide("ShedTo", "matches", matches)
 	if s.timeoutTag != "" && program != nil && program.ShortestLimit == 0 {

@@ -47,6 +47,7 @@ func add(c *declare.Call, out *erased.Type, migration string, stored []state.Opt
 	}
 	c.Total = ttl == nil
 	c.Keyed(out, func() operator.Stateful { return &runningOp{newFold: newFold, stored: stored, ttl: ttl} })
+	c.ForgetOnRequest()
 	c.Factory.SetEvolution(operator.Evolution{Migration: migration})
 	c.Factory.CloseSides("the operator has no side outputs")
 	return c.Add()

@@ -105,6 +105,7 @@ func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) decla
 	c := s.call
 	s.takeRetraction(out)
 	c.Keyed(out, newOperator)
+	c.ForgetOnRequest()
 	if !c.Factory.DeclaresState(general.EmptiesState) { // It holds no records, so a job may drop the option.
 		c.Retired = append(c.Retired, general.EmptiesState)
 	}

@@ -97,6 +97,9 @@ func joinFeatures() []feature {
 			return stream.LatestJoin(halves(in, byPair), "op", life, first)
 		}),
 	}, variations([]feature{
+		operator("temporal join with lateness", func(in records) records {
+			return stream.TemporalJoin(halves(in, byVisit), "op", life, first, stream.AllowedLateness(life))
+		}),
 		operator("outer interval join", func(in records) records {
 			return stream.FullIntervalJoin(halves(in, byRecord), "op", -life, life, either)
 		}),
@@ -155,6 +158,8 @@ func otherFeatures() []feature {
 			result := func(key string, n int64) record { return record{Key: key, N: n} }
 			return stream.RunningAggregate(stream.KeyBy(in, byRecord), "op", agg.Count[record](), result, forget)
 		}),
+		// The windows would stay forever, but the second record of each key is a request.
+		operator("forgotten keys", apply(byPair, window.Tumbling(1000*life), stream.ForgetWhen(record.odd))),
 		operator("pattern", match(byPair, start.FollowedBy("end", record.odd))),
 		operator("pattern with a limit of a step", func(in records) records {
 			p := start.NotFollowedBy("end", record.deleted).StepWithin(life)

@@ -93,6 +93,11 @@ func joinCases() []growthCase {
 		{"temporal join", spilled, anyOrder, func(in input) output {
 			return stream.TemporalJoin(in.connected(), "op", in.half, one[event, event])
 		}},
+		{"temporal join with late records", spilled, in(late, live), func(in input) output {
+			versions := stream.NewTag[event]("late versions")
+			out := stream.TemporalJoin(in.connected(), "op", forever, one[event, event], stream.AllowedLateness(forever), stream.LateSecondTo(versions))
+			return stream.Union(out, stream.Map(stream.SideOutput(out, versions), event.number))
+		}},
 		{"latest join", spilled, in(skewed, live), func(in input) output {
 			return stream.LatestJoin(in.connected(), "op", forever, one[event, event])
 		}},
@@ -129,6 +134,10 @@ func otherCases() []growthCase {
 		{"dedupe in event time", spilled, anyOrder, func(in input) output {
 			return stream.Map(stream.Dedupe(in.keyed(), "op", step, stream.DedupeInEventTime(), stream.AllowedLateness(in.half)), event.number)
 		}},
+		{"frequent requests to forget", spilled, in(live, random),
+			count(window.Tumbling(10*step), stream.ForgetWhen(func(e event) bool { return e.I%50 == 7 }))},
+		{"one request to forget", mixed, in(live, random),
+			apply(window.Tumbling(step), stream.AllowedLateness(forever), stream.ForgetWhen(func(e event) bool { return e.I == e.N/2 }))},
 		{"reduce", spilled, in(live, batch), func(in input) output {
 			return stream.Map(stream.Reduce(in.keyed(), "op", func(_, b event) event { return b }), event.number)
 		}},

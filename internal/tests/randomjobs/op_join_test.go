@@ -102,6 +102,7 @@ func sameExceptMissing(until int64, got, want []record) error {
 // drawTemporalJoin names a version by its time, because the order of arrival decides between versions of one time.
 func drawTemporalJoin(r *rand.Rand) operator {
 	left, retention := oneIn(r, 2), pick[int64](r, 0, 10, 60)
+	lateness := pick[int64](r, 0, 5, 100)
 	// Without a retention, a late version can revive a deleted key.
 	deleted := func(v record) bool { return retention > 0 && v.At%7 == 0 }
 	join := func(a record, version *record) record {
@@ -111,10 +112,11 @@ func drawTemporalJoin(r *rand.Rand) operator {
 		return pair(&a, &record{ID: version.At})
 	}
 	return operator{
-		about: fmt.Sprint("left ", left, ", retention ", retention),
+		about: fmt.Sprint("left ", left, ", retention ", retention, ", lateness ", lateness),
 		timed: true,
 		build: func(s site) records {
-			keep, opts := cmp.Or(millis(retention), stream.KeepForever), s.lateOptions(stream.DeleteWhen(deleted))
+			keep := cmp.Or(millis(retention), stream.KeepForever)
+			opts := s.lateOptions(stream.DeleteWhen(deleted), stream.AllowedLateness(millis(lateness)))
 			if left {
 				return s.divertLate(stream.LeftTemporalJoin(s.connected(), s.id, keep, join, opts...))
 			}

@@ -86,6 +86,9 @@ var cases = map[health.Reason]reasonCase{
 	health.Duplicate: {want: 19, add: func(in events, id string) {
 		discard(stream.Dedupe(byKey(in), id, time.Hour), id+"-out")
 	}},
+	health.ForgetRequest: {want: 20, add: func(in events, id string) {
+		sum(in, id, window.Tumbling(time.Second), 1, stream.ForgetWhen(func(event) bool { return true }))
+	}},
 	health.Filtered: {want: 4, add: func(in events, id string) {
 		discard(stream.Filter(in, func(e event) bool { return e.At != 1 && (e.At < 15 || e.At == 18) }, stream.ID(id)), id+"-out")
 	}},

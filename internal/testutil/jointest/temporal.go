@@ -1,9 +1,14 @@
 package jointest
 
+import (
+	"math"
+)
+
 // Temporal keeps all versions, and searches them for each record.
 type Temporal struct {
 	Left              bool
 	Retention         int64 // 0 for none
+	Lateness          int64
 	records, versions []Record
 }
 
@@ -32,8 +37,17 @@ func (m *Temporal) results(a Record) []Result {
 	return []Result{{&a, v, a.At}}
 }
 
+// earliest returns the time before which a record is too late.
+func (m *Temporal) earliest(wm int64) int64 {
+	if wm == math.MinInt64 || wm == math.MaxInt64 {
+		return wm
+	}
+	return wm - m.Lateness
+}
+
 // forgetDeleted models that without a retention, nothing remains of a deleted key.
 func (m *Temporal) forgetDeleted(wm int64) {
+	wm = m.earliest(wm)
 	var kept []Record
 	for _, v := range m.versions {
 		if m.Retention > 0 || v.At > wm || !m.newest(v.Key, wm).Deleted {
@@ -50,11 +64,13 @@ func (m *Temporal) Push(input int, v Record, wm int64) (results []Result, late b
 		m.versions = append(m.versions, v)
 		m.forgetDeleted(wm)
 		return nil, v.At <= wm
-	case v.At == wm:
+	case v.At < m.earliest(wm):
+		return nil, true
+	case v.At <= wm:
 		return m.results(v), false
 	}
 	m.records = append(m.records, v)
-	return nil, v.At < wm
+	return nil, false
 }
 
 // Advance implements Model.
@@ -76,7 +92,7 @@ func (m *Temporal) Keys(wm int64) (keys []int64) {
 		}
 	}
 	for _, v := range m.versions {
-		if !m.expired(&v, wm) {
+		if !m.expired(&v, m.earliest(wm)) {
 			keys = append(keys, v.Key)
 		}
 	}

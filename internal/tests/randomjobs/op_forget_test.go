@@ -1,0 +1,62 @@
+//go:build long
+
+package randomjobs
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// drawForget counts records in windows, and sends a request right after some records. Whatever the order of arrival, no
+// result counts such a record, and the keys without one have all their results.
+func drawForget(r *rand.Rand) operator {
+	const request, doomedWeight = "request", 1 << 32
+	size := 3 + r.Int64N(40)
+	doomed := func(v record) bool { return v.Key%2 == 0 && v.At%5 == 0 }
+	withRequest := func(v record, emit func(record)) {
+		emit(v)
+		if doomed(v) {
+			emit(record{Key: v.Key, Text: request})
+		}
+	}
+	weight := func(v record) int64 {
+		if doomed(v) {
+			return doomedWeight
+		}
+		return 1
+	}
+	return operator{
+		about: fmt.Sprint("size ", size),
+		timed: true,
+		build: func(s site) records {
+			result := func(key int64, _ window.Span, n int64) record { return numberResult(key, n) }
+			opts := s.lateOptions(stream.ForgetWhen(func(v record) bool { return v.Text == request }))
+			in := byKey(stream.FlatMap(s.in[0], withRequest))
+			return s.divertLate(stream.Aggregate(in, s.id, window.Tumbling(millis(size)), agg.Sum(weight), result, opts...))
+		},
+		check: func(o outcome) error {
+			// missing has the number of records that the result of each window lacks.
+			missing := map[record]int64{}
+			for _, v := range o.in[0] {
+				missing[record{Key: v.Key, At: v.At/size*size + size - 1}]++
+			}
+			for _, v := range o.out {
+				missing[record{Key: v.Key, At: v.At}] -= v.number()
+			}
+			var excess, lost []record
+			for w, n := range missing {
+				if n < 0 {
+					excess = append(excess, w)
+				} else if n > 0 && w.Key%2 == 1 {
+					lost = append(lost, w)
+				}
+			}
+			return errors.Join(none("windows with forgotten or repeated records", excess), none("windows that lack records", lost))
+		},
+	}
+}
