@@ -20,7 +20,8 @@ import (
 //		})
 //
 // Windows follow the lower of the two watermarks. Sessions and count windows are formed from the
-// records of both streams together, and window.SessionBy needs streams of the same type. Use
+// records of both streams together, and window.SessionBy needs streams of the same type. The function
+// of window.By can take an interface that both types implement. Use
 // LateFirstTo and LateSecondTo instead of LateTo. With event-time windows, a stream that uses only
 // watermark.NoEventTime is a build error.
 func CoGroup[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, w window.Assigner,

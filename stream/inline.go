@@ -3,6 +3,7 @@ package stream
 import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/internal/state/hashmap"
 )
 
@@ -10,6 +11,7 @@ import (
 // docs/internals/generic-code.md. Nothing calls it.
 func inlineInJobs(k *operator.Keyed, t *hashmap.Maps, s *hashmap.Slot, r erased.Ref) {
 	_ = r.IsNil()
+	_ = general.Fits(nil, nil, 0)
 	k.Tick(0)
 	k.Seek(0)
 	_ = k.VisibleWatermark()

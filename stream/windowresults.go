@@ -26,7 +26,10 @@ func SkipUnchanged() Option { return option{Name: "SkipUnchanged", Owners: "wind
 // and a drain fire all remaining empty windows. After a record within the allowed lateness, only those empty windows
 // fire that the watermark has not completed yet.
 //
-// The option applies to tumbling, sliding, cumulative and calendar windows. d must be a positive whole number of
+// With window.By, the operator stores the latest record of each window, and takes RecordCodec and MigrateRecords for
+// it. The empty windows are those that the function returns for that record at the end of the window before them.
+//
+// The option does not apply to sessions, count windows and the global window. d must be a positive whole number of
 // milliseconds, and span at most 100,000 windows. A restore may add or remove the option, and change d.
 func EmitEmptyWindows(d time.Duration) Option {
 	return option{Name: "EmitEmptyWindows", Owners: "window operators", Value: d}
@@ -34,7 +37,8 @@ func EmitEmptyWindows(d time.Duration) Option {
 
 // LatestBy lets an aggregate of event-time windows read the results of windows that fire more than once. A record
 // replaces the earlier record with the same key, event time and id. All results of a window have the same event time,
-// so id only has to return the key of the window that has emitted the record. ID can be any type that KeyBy accepts.
+// so id only has to return the key of the window that has emitted the record, and also its start if windows of
+// window.By can share an end. ID can be any type that KeyBy accepts.
 // With DeleteWhen, a record can remove the earlier one instead; see Retract, which sessions need.
 //
 // The operator stores the latest records until their windows are removed, and takes RecordCodec and MigrateRecords for

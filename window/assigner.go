@@ -64,6 +64,27 @@ func Months(zone *time.Location, opts ...Option) Assigner {
 	return Assigner(windowkind.NewMonths(zone, convert(opts)))
 }
 
+// By returns an assigner that asks a function for the window of each record, such as the billing period of a customer.
+// at is the record's event time, or with ProcessingTime the wall clock, in UTC. The window includes start and excludes
+// end. The records of a key with equal bounds share a window. Other windows are separate, even if they overlap.
+//
+// T must be the type of the operator's records, or an interface that the records of each input implement, which costs
+// an allocation per record. span must be safe for concurrent use, and its result must depend only on its arguments,
+// because it can be called several times for a record.
+//
+// Bounds are rounded up to whole milliseconds, which changes for no record whether the window contains it. If the window
+// does not contain at, or span panics, the record is a bad record; see stream.FailuresTo.
+//
+// A restore does not notice a changed function. Open windows keep their bounds and their contents, and later records go
+// to the windows that the new function returns. Offset does not apply.
+func By[T any](span func(record T, at time.Time) (start, end time.Time), opts ...Option) Assigner {
+	return custom(windowkind.NewFunction(span), opts)
+}
+
+func custom(f *windowkind.Function, opts []Option) Assigner {
+	return Assigner(windowkind.NewCustom(f, convert(opts)))
+}
+
 // Session returns an assigner of sessions. A record at time t opens the window [t, t+gap), and the
 // windows of a key that overlap or touch are merged. Two records that are exactly gap apart are
 // therefore in one session, and a session ends gap after its last record. gap must be a positive
@@ -127,11 +148,11 @@ func (a Assigner) Offset() int64 { return assigner(a).Offset() }
 // String names the assigner and its parameters, as a snapshot stores it: "tumbling(10s)",
 // "sliding(1h0m0s,1m0s)", "tumbling(24h0m0s,offset=5h0m0s)", "cumulative(1h0m0s,1m0s)",
 // "days(Europe/Paris)", "weeks(UTC,Monday)", "session(10s,processing-time)", "session(per-record)", "count(4,2)",
-// "count(3,partial-at-end)", "global()". It returns "invalid" if Err returns an error.
+// "count(3,partial-at-end)", "global()", "custom(per-record)" for By. It returns "invalid" if Err returns an error.
 func (a Assigner) String() string { return assigner(a).String() }
 
 // Windows iterates over the windows that cover ts, in ascending order. It yields nothing if ts
-// belongs to no window, or if the windows depend on the records, as sessions and count windows do.
+// belongs to no window, or if the windows depend on the records, as with sessions, count windows and By.
 func (a Assigner) Windows(ts int64) iter.Seq[Span] {
 	return func(yield func(Span) bool) {
 		for span := range assigner(a).Windows(ts) {

@@ -5,6 +5,7 @@
 //
 //   - [Tumbling], [Sliding] and [Cumulative] windows have fixed bounds, which [Offset] shifts.
 //   - [Days], [Weeks] and [Months] follow the calendar of a time zone.
+//   - [By] asks a function for the window of each record.
 //   - [Session] and [SessionBy] windows end after a gap without records.
 //   - [Count] and [SlidingCount] windows end after a number of records.
 //   - The [Global] window never ends, and needs a [Trigger], such as [BatchTrigger].

@@ -30,7 +30,7 @@ func convert(opts []Option) []option {
 // they change. If they repeat it, the window begins at the first occurrence. The magnitude of d
 // must be less than 24 hours for Days, 7 days for Weeks, and 28 days for Months.
 //
-// Offset does not apply to sessions and count windows.
+// Offset does not apply to sessions, count windows and By.
 func Offset(d time.Duration) Option { return Option(windowkind.Offset(d)) }
 
 // ProcessingTime assigns each record by the wall clock at its arrival instead of by its event time. A window fires when

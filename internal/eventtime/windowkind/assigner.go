@@ -77,8 +77,8 @@ func (a Assigner) Check(ts int64) error {
 }
 
 // Slice returns the slice that contains ts. ok is false if ts belongs to no window, because it is
-// in a gap between windows or Check rejects it. Sessions, count windows and the global window have
-// no slices and no fixed ends, so for them ok is false here and in the methods that return ends.
+// in a gap between windows or Check rejects it. Sessions, custom windows, count windows and the global window
+// have no slices and no fixed ends, so for them ok is false here and in the methods that return ends.
 func (a Assigner) Slice(ts int64) (s Span, ok bool) {
 	if ts < a.lowest || ts > a.highest {
 		return a.otherSlice(ts)

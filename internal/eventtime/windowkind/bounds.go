@@ -11,8 +11,10 @@ const otherLimit = 1 << 52
 
 // inOtherRange reports whether the windows are of such a kind and can hold ts.
 func (a *shape) inOtherRange(ts int64) bool {
-	return a.spec.Kind != Periodic && -otherLimit <= ts && ts <= otherLimit
+	return a.spec.Kind != Periodic && withinOtherLimit(ts)
 }
+
+func withinOtherLimit(ts int64) bool { return -otherLimit <= ts && ts <= otherLimit }
 
 // otherSlice implements Assigner.Slice.
 func (a *shape) otherSlice(ts int64) (Span, bool) {

@@ -44,7 +44,7 @@ func (a *shape) apply(opts []Option) error {
 		}
 	}
 	switch s := a.spec; {
-	case a.offset != 0 && (s.Kind == Session || !s.Timed()):
+	case a.offset != 0 && (s.Kind == Session || s.Kind == Custom || !s.Timed()):
 		return errors.New("window.Offset applies only to tumbling, sliding, cumulative and calendar windows")
 	case s.Processing && !s.Timed():
 		return errors.New("window.ProcessingTime does not apply to count windows")

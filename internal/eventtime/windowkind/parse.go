@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// The arguments that stand for options and for the function of SessionBy.
+// The arguments that stand for options and for the functions of SessionBy and By.
 const (
 	offsetPrefix   = "offset="
 	processingText = "processing-time"
 	partialText    = "partial-at-end"
-	gapPerRecord   = "per-record"
+	perRecord      = "per-record"
 )
 
 // String implements that method of window.Assigner. Snapshots store the text.
@@ -47,7 +47,7 @@ func (a *shape) arguments() (name, args string) {
 		return "months", a.zone.String()
 	case Session:
 		if s.GapOf != nil {
-			return "session", gapPerRecord
+			return "session", perRecord
 		}
 		return "session", duration(s.Gap).String()
 	case Count:
@@ -55,6 +55,8 @@ func (a *shape) arguments() (name, args string) {
 			return "count", fmt.Sprint(s.Length)
 		}
 		return "count", fmt.Sprintf("%d,%d", s.Length, s.Step)
+	case Custom:
+		return "custom", perRecord
 	case Global:
 		return "global", ""
 	}
@@ -64,7 +66,7 @@ func (a *shape) arguments() (name, args string) {
 	return "sliding", fmt.Sprintf("%v,%v", duration(a.size), duration(a.slide))
 }
 
-// Parse is the inverse of Assigner.String. It fails for SessionBy, and for a time zone that
+// Parse is the inverse of Assigner.String. It fails for SessionBy and By, and for a time zone that
 // time.LoadLocation does not find.
 func Parse(text string) (Assigner, error) {
 	name, rest, _ := strings.Cut(text, "(")

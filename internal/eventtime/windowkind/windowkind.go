@@ -25,7 +25,7 @@ func Expiry(end, lateness int64) int64 {
 // Kind is the way in which an assigner divides a stream.
 type Kind uint8
 
-// The kinds of windows. Periodic windows are tumbling or sliding.
+// The kinds of windows. Periodic windows are tumbling or sliding, and Custom windows are those of window.By.
 const (
 	Periodic Kind = iota
 	Cumulative
@@ -35,6 +35,7 @@ const (
 	Count
 	Global
 	Weeks
+	Custom
 )
 
 // Spec holds the parameters of an assigner that its other methods do not return.
@@ -51,6 +52,8 @@ type Spec struct {
 	Records reflect.Type
 	// A count window has Length records, and one ends after every Step records.
 	Length, Step int64
+	// Function is nil unless the windows are Custom.
+	Function *Function
 }
 
 // Timed reports whether the windows are intervals of time.

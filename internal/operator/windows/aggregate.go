@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/anycodec"
@@ -73,7 +74,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w windowkin
 	if g.coder != nil {
 		g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewFlatAggregatingEdge[K](e, w, g.add) }
 	}
-	return s.addAggregate(g)
+	return s.addAggregate(g, anycodec.TypeOf[In]())
 }
 
 // setFunctions sets the fields of g that depend on the aggregator.
@@ -104,11 +105,11 @@ func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w windowki
 	g.tableLoop = func(o *paneOp, t *windowTable, rows *stage.Rows) error { return addToTable(o, t, a, rows) }
 	g.generalLoop = func(in *input, rows *stage.Rows) error {
 		o, vals := in.op, stage.Vals[In](rows)
-		engine, times := o.engine, rows.Times[:len(vals)]
+		engine, times, custom := o.engine, rows.Times[:len(vals)], in.windows
 		for i := range vals {
 			o.Tick(i)
 			o.Seek(i)
-			if acc := engine.Shortcut(times[i]); acc == nil {
+			if acc := engine.Shortcut(times[i]); !general.Fits(acc, custom, i) {
 				if err := in.add(rows, i); err != nil {
 					return err
 				}
@@ -147,8 +148,8 @@ func (a *aggregator) schema() string {
 	return accschema.Text(a.given)
 }
 
-// addAggregate chooses the operator of an aggregate and adds it to the job.
-func (s *spec) addAggregate(a *aggregator) declare.Stream {
+// addAggregate chooses the operator of an aggregate and adds it to the job. records is the type of its input.
+func (s *spec) addAggregate(a *aggregator, records *anycodec.Type) declare.Stream {
 	c := s.call
 	a.detach = a.coder == nil && alias.Possible(a.acc, a.result)
 	if checked, ok := a.given.(interface{ Err() error }); ok {
@@ -164,6 +165,7 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		c.Describe("aggregate", s.Kind)
 	}
 	s.takeLatest()
+	s.keepLastRecords(declare.Storable{Type: records})
 	if c.Valid() && c.Windows.Deletes {
 		c.Windows.LosesResults = !a.hasEmptyResult()
 	}

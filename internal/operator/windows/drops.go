@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -47,9 +48,10 @@ func (d *drops) leftOut(w window.Span, n int64) {
 	})
 }
 
-// reportReopening counts and logs the records of a batch that reopen expired windows.
-func reportReopening(o *operator.Keyed, x *general.Expiry, rows *stage.Rows) {
-	first, n := x.Reopening(rows.Times, o.Watermark)
+// reportReopening counts and logs the records of a batch that reopen expired windows. custom is nil, or has their
+// custom windows.
+func reportReopening(o *operator.Keyed, x *general.Expiry, rows *stage.Rows, custom []windowkind.Span) {
+	first, n := x.Reopening(rows.Times, custom, o.Watermark)
 	if n == 0 {
 		return
 	}

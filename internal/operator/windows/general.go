@@ -48,6 +48,7 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 		return operator.States{}, err
 	}
 	o.bind(o)
+	o.declareLastRecords()
 	o.OnTimer = o.onTimer
 	o.end = inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
 	if c := o.Context; c != nil {

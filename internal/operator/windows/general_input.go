@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/windows/general"
 )
 
 // input is one input of a generalOp. It implements general.Input for the current record.
 type input struct {
-	op *generalOp
+	op    *generalOp
+	index int
 	// store adds a record to a row. It must not keep or change *v, which belongs to the batch.
 	store func(row int, v erased.Ref) error
 	// shortcutLoop, unless it is nil, replaces loop while the engine has a shortcut.
@@ -22,12 +24,21 @@ type input struct {
 	gap     int64
 	records *erased.Type
 	record  erased.Ref
+
+	// The following fields are nil unless the windows are custom.
+	function *windowkind.Function
+	// windows has the result of Function.Fill for the current batch, and assignedAt the times for which it was called.
+	windows    []windowkind.Span
+	assignedAt []int64
+	// clock backs assignedAt in processing time.
+	clock []int64
 }
 
 // addInput appends the next input.
 func (o *generalOp) addInput(store func(row int, v erased.Ref) error) *input {
 	kind := o.spec.Windows.Spec()
-	in := &input{op: o, store: store, gap: kind.Gap, records: o.spec.call.In[len(o.inputs)].Records}
+	in := &input{op: o, index: len(o.inputs), store: store, gap: kind.Gap, function: kind.Function}
+	in.records = o.spec.call.In[in.index].Records
 	in.gapOf, _ = kind.GapOf.(func(any) time.Duration)
 	o.inputs = append(o.inputs, in)
 	return in
@@ -43,8 +54,11 @@ func (in *input) Record() any { return in.records.Pointer(in.record) }
 // watermark can touch a session that has ended, or reach a trigger.
 func (in *input) receive(rows *stage.Rows) error {
 	o, loop := in.op, (*input).loop
-	reportReopening(&o.Keyed, &o.engine.Expiry, rows)
 	o.readClock()
+	if in.function != nil {
+		in.assign(rows)
+	}
+	reportReopening(&o.Keyed, &o.engine.Expiry, rows, in.windows)
 	o.Observe(rows.Times)
 	if err := o.BeginBatch(rows, o.earliestTimes(rows.Len())); err != nil {
 		return err
@@ -68,7 +82,7 @@ func (in *input) loop(rows *stage.Rows) (err error) {
 	for i := 0; i < rows.Len() && err == nil; i++ {
 		o.Tick(i)
 		o.Seek(i)
-		if shortcut && engine.Shortcut(rows.Times[i]) != nil {
+		if shortcut && general.Fits(engine.Shortcut(rows.Times[i]), in.windows, i) {
 			err = in.store(engine.LastRow(), rows.Val(i))
 		} else {
 			err = in.add(rows, i)
@@ -81,6 +95,9 @@ func (in *input) loop(rows *stage.Rows) (err error) {
 func (in *input) add(rows *stage.Rows, i int) error {
 	o, ts, gap := in.op, rows.Times[i], in.gap
 	o.key, in.record = rows.Key(i), rows.Val(i)
+	if in.function != nil {
+		return in.addToCustom(i, ts)
+	}
 	if in.gapOf != nil {
 		gap = 0
 		err := o.Context.Try(func() error {

@@ -51,6 +51,7 @@ func (s *spec) addRecords(out *erased.Type, newFire func(*records) func() error,
 		types[i] = c.Store(t)
 		c.CheckStorable(i, t.Type)
 	}
+	s.keepLastRecords(types...)
 	return s.addGeneral(out, func(o *generalOp) {
 		r := &records{op: o}
 		for i, t := range types {

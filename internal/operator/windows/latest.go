@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/state"
@@ -18,11 +19,12 @@ type Latest struct {
 	// given is false if the user's function is nil. checkID calls that function.
 	given    bool
 	checkID  func(record erased.Ref) error
-	newState func(*state.Registry, []state.Option) latestRecords
+	newState func(r *state.Registry, opts []state.Option, custom bool) latestRecords
 
 	// The operator sets these fields in its copy. isDeletion is nil without stream.DeleteWhen.
 	options    []state.Option
 	isDeletion func(record erased.Ref) bool
+	custom     bool
 }
 
 // LatestBy implements stream.LatestBy.
@@ -36,7 +38,13 @@ func LatestBy[T any, ID comparable](id func(T) ID) Latest {
 			id(*erased.As[T](record))
 			return nil
 		},
-		newState: func(r *state.Registry, opts []state.Option) latestRecords {
+		newState: func(r *state.Registry, opts []state.Option, custom bool) latestRecords {
+			if custom {
+				m := &customLatest[T, ID]{id: id}
+				m.records.entries = state.MapIn[timedKey[windowed[timedKey[ID]]], T](r, latestState, opts...)
+				m.windows = state.MapIn[timedKey[ID], window.Span](r, latestWindowsState)
+				return m
+			}
 			m := &latestMap[T, ID]{id: id}
 			m.entries = state.MapIn[timedKey[ID], T](r, latestState, opts...)
 			return m
@@ -71,6 +79,7 @@ func (s *spec) takeLatest() {
 		return l.checkID(record)
 	})
 	c.CheckStorable(0, l.records)
+	l.custom = s.Windows.Spec().Kind == windowkind.Custom
 	c.Describe("keeps latest", true)
 	c.Windows.KeepsLatest = true
 	c.Windows.Deletes = l.isDeletion != nil
@@ -87,19 +96,24 @@ type latest struct {
 	agg *aggregator
 	// time is the event time of the current record. The operator sets it.
 	time int64
+	// window is the custom window of the current record, which the operator sets. left is the other window in which the
+	// replaced record was, or the zero Span.
+	window, left window.Span
 	// acc is the accumulator of the window that fires.
 	acc erased.Ref
 }
 
 // declare also returns the aggregator that the operator must use instead of a.
 func (l *Latest) declare(r *state.Registry, a *aggregator) (*latest, *aggregator) {
-	own := &latest{records: l.newState(r, l.options), agg: a, acc: erased.New(a.acc)}
+	own := &latest{records: l.newState(r, l.options, l.custom), agg: a, acc: erased.New(a.acc)}
 	storing := *a
-	storing.add = func(_, record erased.Ref) error {
+	storing.add = func(_, record erased.Ref) (err error) {
 		if l.isDeletion != nil && l.isDeletion(record) {
-			return own.records.remove(own.time, record)
+			own.left, err = own.records.remove(own.window, own.time, record)
+		} else {
+			own.left, err = own.records.put(own.window, own.time, record)
 		}
-		return own.records.put(own.time, record)
+		return err
 	}
 	storing.paneLoop = func(o *paneOp, rows *stage.Rows) error { return own.loop(&o.base, rows, o.add) }
 	storing.generalLoop = nil
@@ -130,10 +144,11 @@ func (l *latest) aggregate(w window.Span, stored erased.Ref) (erased.Ref, error)
 	return l.acc, l.records.eachRecord(w, func(record erased.Ref) error { return l.agg.add(l.acc, record) })
 }
 
-// latestRecords is a latestMap without its types.
+// latestRecords is a latestMap or a customLatest without its types.
 type latestRecords interface {
-	put(time int64, record erased.Ref) error
-	remove(time int64, record erased.Ref) error
+	// put and remove take latest.window, and return latest.left.
+	put(w window.Span, time int64, record erased.Ref) (left window.Span, err error)
+	remove(w window.Span, time int64, record erased.Ref) (left window.Span, err error)
 	eachRecord(w window.Span, fn func(record erased.Ref) error) error
 	removeBefore(time int64) error
 }
@@ -144,13 +159,13 @@ type latestMap[T any, ID comparable] struct {
 	id func(T) ID
 }
 
-func (m *latestMap[T, ID]) put(time int64, record erased.Ref) error {
+func (m *latestMap[T, ID]) put(_ window.Span, time int64, record erased.Ref) (window.Span, error) {
 	v := *erased.As[T](record)
-	return m.entries.Put(timedKey[ID]{time, m.id(v)}, v)
+	return window.Span{}, m.entries.Put(timedKey[ID]{time, m.id(v)}, v)
 }
 
-func (m *latestMap[T, ID]) remove(time int64, record erased.Ref) error {
-	return m.entries.Remove(timedKey[ID]{time, m.id(*erased.As[T](record))})
+func (m *latestMap[T, ID]) remove(_ window.Span, time int64, record erased.Ref) (window.Span, error) {
+	return window.Span{}, m.entries.Remove(timedKey[ID]{time, m.id(*erased.As[T](record))})
 }
 
 func (m *latestMap[T, ID]) eachRecord(w window.Span, fn func(erased.Ref) error) error {

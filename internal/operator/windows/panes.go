@@ -103,7 +103,7 @@ func (o *paneOp) Close() error {
 
 func (o *paneOp) receive(rows *stage.Rows) error {
 	o.Count(rows, rows.Times)
-	reportReopening(&o.Keyed, &o.expired, rows)
+	reportReopening(&o.Keyed, &o.expired, rows, nil)
 	return o.route(rows, loops{o.agg.tableLoop, o.agg.paneLoop})
 }
 

@@ -19,7 +19,7 @@ type Retraction struct {
 	results reflect.Type
 	// given is false if the user's function is nil.
 	given    bool
-	newState func(*state.Registry, []state.Option) emittedResults
+	newState func(r *state.Registry, opts []state.Option, custom bool) emittedResults
 	// The operator sets options in its copy.
 	options []state.Option
 }
@@ -31,7 +31,12 @@ func Retract[T any](retraction func(T) T) Retraction {
 	return Retraction{
 		results: reflect.TypeFor[T](),
 		given:   retraction != nil,
-		newState: func(r *state.Registry, opts []state.Option) emittedResults {
+		newState: func(r *state.Registry, opts []state.Option, custom bool) emittedResults {
+			if custom {
+				m := &customEmitted[T]{retraction: retraction}
+				m.results.entries = state.MapIn[timedKey[windowed[resultID]], T](r, emittedState, opts...)
+				return m
+			}
 			m := &emittedMap[T]{retraction: retraction}
 			m.entries = state.MapIn[resultKey, T](r, emittedState, opts...)
 			return m
@@ -70,11 +75,12 @@ func (s *spec) takeRetraction(out *erased.Type) {
 type retractor struct {
 	emitted emittedResults
 	// results stores its records in emitted, and passes them to main. It is empty between firings.
-	results, main *stage.Emitter
-	sessions      bool
-	lateness      int64
-	// next is the key for the next result of the window that fires.
-	next resultKey
+	results, main    *stage.Emitter
+	sessions, custom bool
+	lateness         int64
+	// window is the window that fires, and next is the id for its next result.
+	window window.Span
+	next   resultID
 }
 
 // resultKey identifies a stored result. Its Time is the last millisecond that its window had when it fired.
@@ -84,8 +90,10 @@ type resultKey = timedKey[resultID]
 type resultID struct{ Index, EventTime int64 }
 
 func (r *Retraction) declare(b *base) *retractor {
+	custom := b.spec.Windows.Spec().Kind == windowkind.Custom
 	own := &retractor{
-		emitted:  r.newState(b.Registry, r.options),
+		emitted:  r.newState(b.Registry, r.options, custom),
+		custom:   custom,
 		results:  stage.NewEmitter(b.Main.Records()),
 		main:     b.Main,
 		sessions: b.spec.Windows.Spec().Kind == windowkind.Session,
@@ -97,8 +105,8 @@ func (r *Retraction) declare(b *base) *retractor {
 
 // begin retracts the results that a firing of w replaces.
 func (r *retractor) begin(w window.Span) error {
-	r.next = resultKey{Time: w.MaxTimestamp()}
-	if !r.sessions { // The windows that end within a sliding window are other windows.
+	r.window, r.next = w, resultID{}
+	if !r.sessions && !r.custom { // The windows that end within a sliding window are other windows.
 		w.Start = w.MaxTimestamp()
 	}
 	return r.emitted.retract(w, r.main)
@@ -106,11 +114,11 @@ func (r *retractor) begin(w window.Span) error {
 
 func (r *retractor) store(rows *stage.Rows) error {
 	for i, at := range rows.Times {
-		r.next.ID.EventTime = at
-		if err := r.emitted.put(r.next, rows.Val(i)); err != nil {
+		r.next.EventTime = at
+		if err := r.emitted.put(r.window, r.next, rows.Val(i)); err != nil {
 			return err
 		}
-		r.next.ID.Index++
+		r.next.Index++
 		r.main.Emit(rows.Val(i), at)
 	}
 	return nil
@@ -153,9 +161,9 @@ func (r *retractor) nextExpiry() (int64, error) {
 	return min(first, window.NoTimer-r.lateness) + r.lateness, err
 }
 
-// emittedResults is an emittedMap without its type.
+// emittedResults is an emittedMap or a customEmitted without its type.
 type emittedResults interface {
-	put(k resultKey, result erased.Ref) error
+	put(w window.Span, id resultID, result erased.Ref) error
 	// retract removes the results whose Time is in w, and emits their retractions.
 	retract(w window.Span, to *stage.Emitter) error
 	// firstTime returns the lowest Time at or after from, or window.NoTimer.
@@ -169,8 +177,8 @@ type emittedMap[T any] struct {
 	retraction func(T) T
 }
 
-func (m *emittedMap[T]) put(k resultKey, result erased.Ref) error {
-	return m.entries.Put(k, *erased.As[T](result))
+func (m *emittedMap[T]) put(w window.Span, id resultID, result erased.Ref) error {
+	return m.entries.Put(resultKey{w.MaxTimestamp(), id}, *erased.As[T](result))
 }
 
 func (m *emittedMap[T]) retract(w window.Span, to *stage.Emitter) error {

@@ -1,6 +1,7 @@
 package windows
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -25,6 +26,8 @@ type spec struct {
 	construct  constructor
 	latest     *Latest
 	retraction *Retraction
+	// lastRecords has the type of each input if custom windows have stream.EmitEmptyWindows.
+	lastRecords []declare.Storable
 }
 
 // newSpec checks the windows and their options, and describes them in the node.
@@ -73,13 +76,24 @@ func newSpec(c *declare.Call, w windowkind.Assigner) *spec {
 			c.Failures.CheckTime = operator.RequireTime(err, err)
 		}
 	}
-	for _, in := range c.In {
+	c.Check(checkFunction(kind, c.In))
+	return s
+}
+
+// checkFunction returns an error if the windows have a function that cannot take the records of an input.
+func checkFunction(kind windowkind.Spec, inputs []declare.Input) error {
+	for _, in := range inputs {
 		if kind.GapOf != nil && kind.Records != in.Records.Reflect {
-			c.Failf("the gap function of SessionBy takes a %v, but the records have the type %v", kind.Records, in.Records)
-			break
+			return fmt.Errorf("the gap function of SessionBy takes a %v, but the records have the type %v", kind.Records, in.Records)
+		}
+		if kind.Function == nil {
+			continue
+		}
+		if err := kind.Function.CheckRecords(in.Records.Reflect); err != nil {
+			return err
 		}
 	}
-	return s
+	return nil
 }
 
 // takeEmptyWindows applies stream.EmitEmptyWindows.
@@ -106,8 +120,11 @@ func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) decla
 	s.takeRetraction(out)
 	c.Keyed(out, newOperator)
 	c.ForgetOnRequest()
-	if !c.Factory.DeclaresState(general.EmptiesState) { // It holds no records, so a job may drop the option.
+	if !c.Factory.DeclaresState(general.EmptiesState) { // No result lacks a record without it, so a job may drop the option.
 		c.Retired = append(c.Retired, general.EmptiesState)
+		if c.Valid() && s.Windows.Spec().Kind == windowkind.Custom {
+			c.Retired = append(c.Retired, general.LastTimesState, lastRecordStates[0], lastRecordStates[1])
+		}
 	}
 	if s.construct == nil {
 		s.lateTags = c.DeclareLate()
@@ -128,6 +145,7 @@ func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) decla
 
 func (s *spec) evolution() operator.Evolution {
 	e := operator.Evolution{Migration: operator.MigrateRecords, RecordStates: []string{latestState, emittedState}}
+	e.RecordStates = append(e.RecordStates, lastRecordStates[:]...)
 	if s.Convert != nil {
 		e.Migration = operator.MigrateAccumulator
 	}
@@ -138,6 +156,8 @@ func (s *spec) evolution() operator.Evolution {
 		e.Complete = "results are complete for the windows that begin after the restore"
 	case kind.Kind == windowkind.Session: // A stored session can be extended indefinitely.
 		e.CompleteFrom, e.Complete = operator.BoundedEvolution(kind.Gap).CompleteFrom, "results are complete for the sessions that begin at or after the event time %s"
+	case kind.Kind == windowkind.Custom: // The ends of the stored windows are unknown here.
+		e.CompleteFrom, e.Complete = operator.BoundedEvolution(0).CompleteFrom, "results are complete for the windows that begin at or after the event time %s"
 	default:
 		e.CompleteFrom = func(latest int64) int64 {
 			from := operator.Shift(latest, 1)

@@ -128,6 +128,9 @@ func TestInterruptedAdvanceAndPendingSnapshot(t *testing.T) {
 func compareWithPlainSubtask(t *testing.T, seed int) {
 	r := rand.New(rand.NewPCG(uint64(seed), 22))
 	s, o := windowtest.RandomSetup(r), windowtest.Operators[seed%len(windowtest.Operators)]
+	if seed%5 == 4 {
+		s = windowtest.RandomCustomSetup(r, windowtest.GapOf)
+	}
 	plain, disturbed := newSubtask(t, o.Op, s.Assigner, s.Options()...), newSubtask(t, o.Op, s.Assigner, s.Options()...)
 	at, wm, disorder, delay := int64(0), int64(-100), 1+r.Int64N(80), r.Int64N(60)
 	for first := int64(0); first < 250; first += 25 {
@@ -227,6 +230,11 @@ func BenchmarkRecord(b *testing.B) {
 		{"tumbling", count, window.Tumbling(size), nil}, {"session", count, window.Session(size), nil},
 		{"cumulative", count, window.Cumulative(time.Hour, size), nil}, {"count", count, window.Count(100), nil},
 		{"early", count, window.Tumbling(size), []stream.Option{stream.Trigger(window.EarlyEventTime(time.Second))}},
+		{"days", count, window.Days(time.UTC), nil},
+		{"custom", count, window.By(func(_ rec, at time.Time) (start, end time.Time) {
+			midnight := at.Unix() / 86_400 * 86_400
+			return time.Unix(midnight, 0), time.Unix(midnight+86_400, 0)
+		}), nil},
 		{"apply", first, window.Tumbling(size), nil},
 	} {
 		b.Run(c.name, func(b *testing.B) {

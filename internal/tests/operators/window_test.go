@@ -14,21 +14,33 @@ import (
 )
 
 func TestWindowsAgainstModel(t *testing.T) {
-	forSeeds(t, 120, func(t *testing.T, seed uint64) { compareWithWindowModel(t, int(seed), false) })
+	forSeeds(t, 120, func(t *testing.T, seed uint64) { compareWithWindowModel(t, windowtest.RandomSetup, int(seed), false) })
 }
 
 // One key has hundreds of windows, so that its rows are in a tree and its triggers have an agenda.
 func TestWindowsOfAHotKeyAgainstModel(t *testing.T) {
-	forSeeds(t, ifLong(40, 6), func(t *testing.T, seed uint64) { compareWithWindowModel(t, int(seed), true) })
+	forSeeds(t, ifLong(40, 6), func(t *testing.T, seed uint64) { compareWithWindowModel(t, windowtest.RandomSetup, int(seed), true) })
 }
 
-func compareWithWindowModel(t *testing.T, seed int, hot bool) {
+func TestCustomWindowsAgainstModel(t *testing.T) {
+	forSeeds(t, 60, func(t *testing.T, seed uint64) { compareWithWindowModel(t, customSetup, int(seed), false) })
+}
+
+func TestCustomWindowsOfAHotKeyAgainstModel(t *testing.T) {
+	forSeeds(t, ifLong(20, 6), func(t *testing.T, seed uint64) { compareWithWindowModel(t, customSetup, int(seed), true) })
+}
+
+func customSetup(r *rand.Rand) windowtest.Setup {
+	return windowtest.RandomCustomSetup(r, windowtest.GapOf)
+}
+
+func compareWithWindowModel(t *testing.T, draw func(*rand.Rand) windowtest.Setup, seed int, hot bool) {
 	r := rand.New(rand.NewPCG(uint64(seed), 21))
-	s, o := windowtest.RandomSetup(r), windowtest.Operators[seed%len(windowtest.Operators)]
+	s, o := draw(r), windowtest.Operators[seed%len(windowtest.Operators)]
 	records, keys, stretch := int64(120), 3, int64(1)
 	if hot {
 		for !windowkind.Assigner(s.Assigner).Spec().EventTime() {
-			s = windowtest.RandomSetup(r)
+			s = draw(r)
 		}
 		records, keys, stretch = 700, 1, 200
 		s.Lateness *= stretch

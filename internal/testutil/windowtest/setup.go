@@ -18,6 +18,7 @@ type Setup struct {
 	WindowsOf           func(r Record, t int64) []window.Span
 	Merging, Processing bool
 	Global, Partial     bool
+	Custom              bool
 	Size, Slide         int
 	// Trigger is nil for the default.
 	Trigger  window.Trigger
@@ -86,6 +87,11 @@ func RandomSetupFor[T any](r *rand.Rand, gap func(T) time.Duration) (s Setup) {
 		s.Assigner, s.Global = window.Global(), true
 		s.WindowsOf = func(Record, int64) []window.Span { return []window.Span{window.Forever()} }
 	}
+	return s.withRandomOptions(r)
+}
+
+// withRandomOptions may add a lateness and a trigger.
+func (s Setup) withRandomOptions(r *rand.Rand) Setup {
 	if !s.Processing && !s.Global && r.IntN(2) == 0 {
 		s.Lateness = r.Int64N(20)
 	}

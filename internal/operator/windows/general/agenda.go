@@ -15,8 +15,11 @@ import (
 // Each domain ends with an item at window.NoTimer, so every search finds an item of its domain.
 type agenda struct{ sequence.Tree }
 
-// agendaItem is the timer of the window with an end.
-type agendaItem struct{ domain, at, end int64 }
+// agendaItem is the timer of a window.
+type agendaItem struct {
+	domain, at int64
+	window     window.Span
+}
 
 var bothDomains = [...]entry.Domain{entry.EventTime, entry.ProcessingTime}
 
@@ -48,7 +51,7 @@ func (a agenda) search(x agendaItem) int {
 		if y.domain != x.domain {
 			return y.domain > x.domain
 		}
-		return y.at > x.at || y.at == x.at && y.end >= x.end
+		return y.at > x.at || y.at == x.at && compareRows(y.window, x.window) >= 0
 	})
 }
 
@@ -59,11 +62,11 @@ func (a agenda) update(w window.Span, before, after triggerRow) {
 	for _, d := range bothDomains {
 		from, to := *before.timer(d), *after.timer(d)
 		if from != to && from != window.NoTimer {
-			i := a.search(agendaItem{int64(d), from, w.End})
+			i := a.search(agendaItem{int64(d), from, w})
 			a.Remove(i, i+1)
 		}
 		if from != to && to != window.NoTimer {
-			a.add(agendaItem{int64(d), to, w.End})
+			a.add(agendaItem{int64(d), to, w})
 		}
 	}
 }
@@ -76,13 +79,13 @@ func (a agenda) start(d entry.Domain) int {
 // next returns the earliest timer of a domain, or window.NoTimer.
 func (a agenda) next(d entry.Domain) int64 { return (*agendaItem)(a.At(a.start(d))).at }
 
-// appendDue appends the ends of the windows with a timer at or before a time.
-func (a agenda) appendDue(ends []int64, d entry.Domain, at int64) []int64 {
+// appendDue appends the windows with a timer at or before a time.
+func (a agenda) appendDue(due []window.Span, d entry.Domain, at int64) []window.Span {
 	for i := a.start(d); ; i++ {
 		x := (*agendaItem)(a.At(i))
 		if x.at > at || x.at == window.NoTimer {
-			return ends
+			return due
 		}
-		ends = append(ends, x.end)
+		due = append(due, x.window)
 	}
 }

@@ -23,7 +23,7 @@ type Runs struct{ First, Second Run }
 //
 // The records of a row are those of all runs with an id from the row's Run.ID up to the end of its span.
 // A row has several runs if it has spilled or was merged with a large row. Within a row, the records on disk
-// precede those in memory.
+// precede those in memory. A custom window has only the run with its Run.ID.
 type Buffer struct {
 	windows *Rows
 	// offset is that of the input's Run in the accumulators of windows.
@@ -56,8 +56,20 @@ func newBuffer(name string, windows *Rows, input int) *Buffer {
 func (b *Buffer) read(row int) Run   { return *(*Run)(unsafe.Add(b.windows.Read(row), b.offset)) }
 func (b *Buffer) write(row int) *Run { return (*Run)(unsafe.Add(b.windows.Write(row), b.offset)) }
 
-// ids returns the range of the ids of the runs in the rows from i to j-1.
-func (b *Buffer) ids(i, j int) (first, end int64) { return b.read(i).ID, b.windows.span(j - 1).End }
+// ids returns the range of the ids of the runs in the rows from i to j-1. The ids of custom windows do not ascend
+// with the rows, so for these j must be i+1.
+func (b *Buffer) ids(i, j int) (first, end int64) {
+	first = b.read(i).ID
+	return first, b.endOfIDs(first, b.windows.span(j-1))
+}
+
+// endOfIDs returns the end of the range of the ids of a row, given its Run.ID and its span.
+func (b *Buffer) endOfIDs(id int64, w window.Span) int64 {
+	if b.windows.custom {
+		return id + 1
+	}
+	return w.End
+}
 
 // find returns the range of the indexes in runs for the rows from i to j-1.
 func (b *Buffer) find(i, j int) (from, to int) {
@@ -164,7 +176,7 @@ func (b *Buffer) add(row int, record []byte) error {
 	run := (*Run)(unsafe.Add(w, spanSize+b.offset))
 	run.Records++
 	b.lastSize = len(record)
-	err := b.appendRecord(b.open(run.ID, (*window.Span)(w).End), b.runs.cur.Arena, record)
+	err := b.appendRecord(b.open(run.ID, b.endOfIDs(run.ID, *(*window.Span)(w))), b.runs.cur.Arena, record)
 	b.runs.field.Grown(b.runs.cur.P)
 	return err
 }
@@ -211,14 +223,25 @@ func (b *Buffer) merge(row int) error {
 
 // release removes the runs of the rows from i to j-1.
 func (b *Buffer) release(i, j int) {
+	if j-i == b.windows.len() && b.spilled() > 0 {
+		b.runs.field.Spill.Clear(b.runs.cur.P)
+	}
+	if !b.windows.custom {
+		b.releaseRange(i, j)
+		return
+	}
+	for ; i < j; i++ {
+		b.releaseRange(i, i+1)
+	}
+}
+
+// releaseRange is release for rows whose ids form one range.
+func (b *Buffer) releaseRange(i, j int) {
 	b.runs.remove(b.find(i, j))
 	if b.spilled() == 0 {
 		return
 	}
 	disk, p := b.runs.field.Spill, b.runs.cur.P
-	if j-i == b.windows.len() {
-		disk.Clear(p)
-	}
 	for rows := b.onDisk(i, j); rows.Next(); {
 		disk.Replace(p, rows.Row(), nil)
 	}

@@ -20,7 +20,7 @@ const maxEmptyWindows = 100_000
 // SetEmptyFor validates and sets the argument of stream.EmitEmptyWindows.
 func (c *Config) SetEmptyFor(d time.Duration) error {
 	if spec := c.Windows.Spec(); !spec.Timed() || spec.Kind == windowkind.Session {
-		return fmt.Errorf("EmitEmptyWindows is an option of tumbling, sliding, cumulative and calendar windows; "+
+		return fmt.Errorf("EmitEmptyWindows is an option of tumbling, sliding, cumulative and calendar windows, and of window.By; "+
 			"the windows of %v exist only where records are", c.Windows)
 	}
 	if d <= 0 || d%time.Millisecond != 0 {
@@ -31,12 +31,17 @@ func (c *Config) SetEmptyFor(d time.Duration) error {
 		some, _ := c.Windows.Slice(0)
 		step = some.End - some.Start
 	}
-	if d.Milliseconds() > step*maxEmptyWindows {
-		return fmt.Errorf("EmitEmptyWindows(%v): one record would cause more than %d results of %v; "+
-			"use a shorter time or longer windows", d, maxEmptyWindows, c.Windows)
+	knownLength := c.Windows.Spec().Kind != windowkind.Custom // CustomEmpties counts its windows instead.
+	if knownLength && d.Milliseconds() > step*maxEmptyWindows {
+		return c.tooManyEmptyWindows(d)
 	}
 	c.EmptyFor = d
 	return nil
+}
+
+func (c *Config) tooManyEmptyWindows(d time.Duration) error {
+	return fmt.Errorf("EmitEmptyWindows(%v): one record would cause more than %d results of %v; "+
+		"use a shorter time or longer windows", d, maxEmptyWindows, c.Windows)
 }
 
 // Empties decides which windows of the current key fire without records. It identifies a window by its end.

@@ -15,7 +15,7 @@ import (
 
 // Contents gives a meaning to the accumulators in Rows. Its arguments are indexes of rows.
 type Contents interface {
-	// Init makes a zero accumulator empty. The ids of a key's rows ascend.
+	// Init makes a zero accumulator empty. The ids of a key's rows ascend, except in custom windows.
 	Init(row int, id int64)
 	// Merge merges the next row into a row. The engine then removes the next row without Release.
 	Merge(row int) error
@@ -41,7 +41,8 @@ type Host interface {
 	// in none of the window's results.
 	CountUnfired(w window.Span, n int64)
 	// ForgetBefore reports that rows were removed, and that the remaining ones begin at start, which is
-	// math.MaxInt64 if none remains. It is called only with Config.Replacing.
+	// math.MaxInt64 if none remains. For custom windows, start is the earliest last millisecond of the remaining
+	// ones. It is called only with Config.Replacing.
 	ForgetBefore(start int64) error
 }
 
@@ -75,6 +76,8 @@ type Engine struct {
 	Flushing bool
 	// Batch is true in batch mode, in which processing timers fire only after the input has ended.
 	Batch bool
+	// CustomEmpties is nil unless custom windows have Config.EmptyFor. The operator adds its inputs.
+	CustomEmpties *CustomEmpties
 
 	config   *Config
 	spec     windowkind.Spec
@@ -86,8 +89,13 @@ type Engine struct {
 	// latest is the event time of the key's last record. It is declared only if keepsLatest is true.
 	latest      state.Value[int64]
 	keepsLatest bool
-	// empties is nil without Config.EmptyFor.
+	// empties is nil without Config.EmptyFor, and for custom windows.
 	empties *Empties
+	// custom is strategy if the windows are custom, and otherwise nil.
+	custom customStrategy
+	// nextRun is the id for the key's next row. It is declared only if countsRuns is true.
+	nextRun    state.Value[int64]
+	countsRuns bool
 
 	contents  Contents
 	host      Host
@@ -129,7 +137,11 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 	default:
 		e.strategy = newSliced(e)
 	}
-	e.empties = NewEmpties(c, r)
+	if e.spec.Kind == windowkind.Custom {
+		e.declareCustom(r)
+	} else {
+		e.empties = NewEmpties(c, r)
+	}
 	e.keepsLatest = !e.spec.Timed() && e.domains != nil
 	if e.keepsLatest {
 		e.latest = state.ValueIn[int64](r, "latest")
@@ -165,15 +177,15 @@ func (e *Engine) Bind(host Host, contents Contents, watermark *int64, restored b
 
 // HasShortcut reports whether Shortcut may be called.
 func (e *Engine) HasShortcut() bool {
-	return e.spec.EventTime() && e.spec.GapOf == nil && !e.Rows.Flat()
+	return e.spec.EventTime() && e.spec.GapOf == nil && e.CustomEmpties == nil && !e.Rows.Flat()
 }
 
 // shortcutLimit is below the highest event time that a session accepts.
 const shortcutLimit = 1 << 50
 
 // Shortcut returns the accumulator for a record that only changes the key's last row, and extends
-// that row if it is a session. The caller must add the record to the accumulator. If Shortcut
-// returns nil, the caller must call Add instead.
+// that row if it is a session. The caller must add the record to the accumulator. Unless Fits
+// accepts the result, the caller must call Add instead.
 func (e *Engine) Shortcut(ts int64) unsafe.Pointer {
 	t := e.Rows
 	p := t.cur.P
@@ -232,7 +244,7 @@ func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
 // handleTimer returns the time of the next timer in the domain, or window.NoTimer.
 func (e *Engine) handleTimer(domain entry.Domain, at int64) (next int64, err error) {
 	forEmpties := window.NoTimer
-	if e.empties != nil && domain == e.domain {
+	if e.config.EmptyFor > 0 && domain == e.domain {
 		if forEmpties, err = e.fireEmpty(at); err != nil {
 			return 0, err
 		}
@@ -377,6 +389,11 @@ func (e *Engine) drop(i, j int) error {
 	if e.keepsLatest && e.Rows.len() == 0 {
 		return e.latest.Clear()
 	}
+	if e.countsRuns && e.Rows.len() == 0 {
+		if err := e.nextRun.Clear(); err != nil {
+			return err
+		}
+	}
 	return e.forgetDropped()
 }
 
@@ -387,6 +404,8 @@ func (e *Engine) forgetDropped() error {
 		return nil
 	case e.Rows.len() == 0:
 		return e.host.ForgetBefore(math.MaxInt64)
+	case e.Rows.custom:
+		return e.host.ForgetBefore(e.Rows.span(0).MaxTimestamp())
 	}
 	return e.host.ForgetBefore(e.Rows.span(0).Start)
 }

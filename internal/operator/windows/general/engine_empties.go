@@ -4,7 +4,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// This file connects an Engine to its Empties.
+// This file connects an Engine to its Empties or CustomEmpties.
 
 // nextFilled returns the earliest end greater than after of a window with records, or window.NoTimer.
 func (e *Engine) nextFilled(after int64) int64 {
@@ -30,10 +30,16 @@ func (e *Engine) timerFor(end int64) int64 {
 // next timer that Empties needs, or window.NoTimer.
 func (e *Engine) fireEmpty(at int64) (next int64, err error) {
 	completed := e.completed(at)
-	if e.nextFilled(completed-1) == completed {
+	fire := func(f window.Firing) error { return e.emitFiring(f, 0, 0, 0) }
+	switch filled, custom := e.nextFilled(completed-1) == completed, e.CustomEmpties; {
+	case filled && custom != nil:
+		next, err = custom.restart(completed, completed)
+	case filled:
 		next, err = e.empties.Restart(completed, completed)
-	} else {
-		next, err = e.empties.Advance(completed, func(f window.Firing) error { return e.emitFiring(f, 0, 0, 0) })
+	case custom != nil:
+		next, err = custom.advance(completed, fire)
+	default:
+		next, err = e.empties.Advance(completed, fire)
 	}
 	return e.timerFor(min(next, e.nextFilled(completed))), err
 }

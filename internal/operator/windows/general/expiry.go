@@ -39,14 +39,21 @@ func (x *Expiry) Stored(watermark int64) *snapshot.Expiry {
 }
 
 // Reopening counts the event times that are in a window which takes records although its earlier
-// records may have been removed. first is the index of the first such time.
-func (x *Expiry) Reopening(times []int64, watermark int64) (first, n int) {
+// records may have been removed. first is the index of the first such time. custom has the window
+// for each time if the windows are custom, and is otherwise nil.
+func (x *Expiry) Reopening(times []int64, custom []windowkind.Span, watermark int64) (first, n int) {
 	closed := x.ClosedAt(watermark)
 	if x.Removed <= closed || !x.windows.Spec().EventTime() {
 		return 0, 0
 	}
 	for i := len(times) - 1; i >= 0; i-- {
-		if x.reopens(times[i], closed) {
+		var reopens bool
+		if custom == nil {
+			reopens = x.reopens(times[i], closed)
+		} else if w := window.Span(custom[i]); w.Contains(times[i]) {
+			reopens = closed < w.MaxTimestamp() && w.MaxTimestamp() <= x.Removed
+		}
+		if reopens {
 			first, n = i, n+1
 		}
 	}

@@ -1,6 +1,8 @@
 package general
 
 import (
+	"cmp"
+	"sort"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
@@ -31,6 +33,8 @@ type Rows struct {
 	inline  bool
 	// chained is true for the runs of a Buffer, whose accumulators are chains.
 	chained bool
+	// custom is true for the rows of custom windows, which can overlap in any way.
+	custom bool
 	// spare is the buffer for a flat accumulator that has no block yet.
 	spare []byte
 	// check validates the span of a stored row. It may be nil.
@@ -137,6 +141,27 @@ func (rs *Rows) search(ts int64) int {
 		}
 	}
 	return low
+}
+
+// compareRows is the order of the rows of a key.
+func compareRows(a, b window.Span) int {
+	if a.End != b.End {
+		return cmp.Compare(a.End, b.End)
+	}
+	return cmp.Compare(a.Start, b.Start)
+}
+
+// find returns the index of the row with a span, or the index at which that row belongs.
+func (rs *Rows) find(w window.Span) (row int, found bool) {
+	first, n := rs.search(w.End-1), rs.len()
+	if first == n {
+		return n, false
+	}
+	if order := compareRows(rs.span(first), w); order >= 0 {
+		return first, order == 0
+	}
+	row = first + sort.Search(n-first, func(i int) bool { return compareRows(rs.span(first+i), w) >= 0 })
+	return row, row < n && rs.span(row) == w
 }
 
 // Read returns the accumulator of a row, which must not be flat, for reading only.

@@ -100,7 +100,7 @@ func (rs *Rows) load(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) 
 	n, last := 0, window.Span{}
 	err := eachStoredRow(src, rs.field.ItemSize, func(span, acc []byte) error {
 		w := window.Span{Start: int64(binary.LittleEndian.Uint64(span)), End: int64(binary.LittleEndian.Uint64(span[8:]))}
-		if w.Start >= w.End || n > 0 && (w.Start < last.Start || w.End <= last.End) {
+		if w.Start >= w.End || n > 0 && !rs.mayFollow(last, w) {
 			return fmt.Errorf("the span %v is empty or out of order", w)
 		}
 		if rs.check != nil {
@@ -125,6 +125,14 @@ func (rs *Rows) load(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) 
 		rs.clear(p, a)
 	}
 	return fmt.Errorf("windows: %w", err)
+}
+
+// mayFollow reports whether two consecutive rows are in order.
+func (rs *Rows) mayFollow(earlier, later window.Span) bool {
+	if rs.custom {
+		return compareRows(earlier, later) < 0
+	}
+	return earlier.Start <= later.Start && earlier.End < later.End
 }
 
 var errTruncated = errors.New("the value is truncated")

@@ -32,6 +32,8 @@ func FuzzLoad(f *testing.F) {
 				t.Fatal(err)
 			}
 			checkLoad(t, table.field, stored, pool)
+			table.custom = true
+			checkLoad(t, table.field, stored, pool)
 			records := newBuffer("records", table, 0).runs.field
 			records.ItemSize = table.field.ItemSize
 			checkLoad(t, records, stored, pool)

@@ -10,7 +10,7 @@ import (
 )
 
 // sliced runs windows with fixed bounds and the default trigger. A row is a slice. If compacts is
-// true, the slices of an expired cumulative window are merged into one row.
+// true, the slices of an expired cumulative window are merged into one row. It also runs custom windows; see addToCustom.
 type sliced struct {
 	*Engine
 	windows windowkind.Assigner
@@ -149,11 +149,16 @@ func (s *sliced) fire(_ entry.Domain, at int64) (next int64, err error) {
 	return next, nil
 }
 
-// emitEnding emits the window with an end, which must cover a row.
+// emitEnding emits the window with an end, which must cover a row, or all custom windows with that end.
 func (s *sliced) emitEnding(end int64, timing window.Timing) error {
 	j := s.Rows.search(end)
 	if !s.overlap {
-		return s.emit(s.Rows.span(j-1), timing, j-1, j, 0)
+		for row := s.Rows.search(end - 1); row < j; row++ {
+			if err := s.emit(s.Rows.span(row), timing, row, row+1, 0); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	w := s.windows.Ending(end)
 	i := s.Rows.search(w.Start)

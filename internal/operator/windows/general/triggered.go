@@ -15,8 +15,8 @@ import (
 
 // triggered runs windows with a trigger other than the default. A row is a window, and states has
 // an entry for each row. A window's timer in the domain of the windows is not before its start, so
-// a timer of that domain visits only the windows that have started. With an agenda, a timer visits
-// only the windows that have work.
+// a timer of that domain visits only the windows that have started, unless they are custom windows. With
+// an agenda, a timer visits only the windows that have work.
 type triggered struct {
 	*Engine
 	trigger window.Trigger
@@ -24,8 +24,8 @@ type triggered struct {
 	context window.TriggerContext
 	// rests is true if the trigger is a built-in early one, and plans a result only after a record.
 	rests bool
-	// dueEnds is a buffer of fire.
-	dueEnds []int64
+	// dueWindows is a buffer of fire.
+	dueWindows []window.Span
 }
 
 // triggerRow is what the state "triggers" holds for a window.
@@ -85,9 +85,9 @@ func (g *triggered) add(in Input, t, ts, gap int64) (Outcome, error) {
 }
 
 func (g *triggered) addToWindow(in Input, w window.Span, ts int64) error {
-	row := g.Rows.search(w.End - 1)
-	if row == g.Rows.len() || g.Rows.span(row) != w {
-		g.insert(row, w)
+	row, err := g.rowFor(w)
+	if err != nil {
+		return err
 	}
 	s, err := g.stateOf(w)
 	if err != nil {
@@ -171,17 +171,17 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 		return g.scan(domain, at)
 	}
 	t := g.Rows
-	ends := a.appendDue(g.dueEnds[:0], domain, at)
+	due := a.appendDue(g.dueWindows[:0], domain, at)
 	for row := 0; domain == g.domain && row < t.len() && g.removal(t.span(row)) <= at; row++ {
-		ends = append(ends, t.span(row).End)
+		due = append(due, t.span(row))
 	}
-	slices.Sort(ends)
-	g.dueEnds = slices.Compact(ends)
-	for _, end := range g.dueEnds {
-		row := t.search(end - 1)
-		s, err := g.stateOf(t.span(row))
+	slices.SortFunc(due, compareRows)
+	g.dueWindows = slices.Compact(due)
+	for _, w := range g.dueWindows {
+		row, _ := t.find(w)
+		s, err := g.stateOf(w)
 		if err == nil {
-			_, err = g.visit(row, t.span(row), &s, domain, at)
+			_, err = g.visit(row, w, &s, domain, at)
 		}
 		if err != nil {
 			return 0, err
@@ -202,9 +202,10 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 func (g *triggered) scan(domain entry.Domain, at int64) (next int64, err error) {
 	next = window.NoTimer
 	idle := 0
+	startsAscend := !g.Rows.custom
 	for row := 0; row < g.Rows.len(); {
 		w := g.Rows.span(row)
-		if domain == g.domain && w.Start > at && w.Start >= next {
+		if startsAscend && domain == g.domain && w.Start > at && w.Start >= next {
 			break
 		}
 		s, err := g.stateOf(w)
@@ -424,7 +425,7 @@ func (g *triggered) act(row int, s *triggerRow, action window.Action, timing win
 		g.contents.Release(row, row+1)
 		s.Records = 0
 		g.Rows.reset(row)
-		g.contents.Init(row, w.End-1)
+		return g.initRow(row, w)
 	}
 	return nil
 }
@@ -433,7 +434,7 @@ func (g *triggered) act(row int, s *triggerRow, action window.Action, timing win
 // empty session stays, because later records are merged with it. With Empties, a purged window stays
 // to show that it has had records.
 func (g *triggered) keep(row int, s *triggerRow) (kept bool, err error) {
-	if *s == idleRow && g.spec.Kind != windowkind.Session && g.empties == nil {
+	if *s == idleRow && g.spec.Kind != windowkind.Session && g.config.EmptyFor == 0 {
 		return false, g.forget(row)
 	}
 	if g.Rows.len() == 1 && s.ProcessingTimer == window.NoTimer && !g.spec.Processing {
