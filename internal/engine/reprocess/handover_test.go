@@ -82,6 +82,20 @@ func TestStartAtWarnsAboutStateWithoutKeys(t *testing.T) {
 	}
 }
 
+func TestStartAtNeedsPublishFromForCustomWindows(t *testing.T) {
+	hours := windowkind.NewFunction(func(_ int, at time.Time) (start, end time.Time) { return at, at.Add(time.Hour) })
+	g, log := chain(nil), slog.New(slog.DiscardHandler)
+	g.Nodes[1].Windows = &graph.Windows{Assigner: windowkind.NewCustom(hours, nil)}
+	g.Reprocess.StartAt = new(int64(1000))
+	if _, err := Resolve(g, snapshot.Reprocess{}, false, log); err == nil || !strings.Contains(err.Error(), "also pass --publish-from") {
+		t.Errorf("got the error %v", err)
+	}
+	g.Reprocess.PublishFrom = new(int64(3_601_000))
+	if r, err := Resolve(g, snapshot.Reprocess{}, false, log); err != nil || *r.PublishFrom != 3_601_000 {
+		t.Errorf("got %+v, %v", r, err)
+	}
+}
+
 func TestOnlyADefaultPublishFromFollowsAnotherStartAt(t *testing.T) {
 	for want, given := range map[int64]*int64{500: nil, 1000: new(int64(1000))} {
 		g, log := chain(nil), slog.New(slog.DiscardHandler)

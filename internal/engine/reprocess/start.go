@@ -62,6 +62,9 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 			for w := range n.Windows.Assigner.Windows(from - 1) {
 				from = w.End
 			}
+		case hasCustomWindows(n) && (r.PublishFrom == nil || r.Derived):
+			return fmt.Errorf("with --start-at %s, operator %q would publish partial windows, and only its function knows when they end: "+
+				"also pass --publish-from, with a time that is at least the longest window after the start", Format(*r.StartAt), n.ID)
 		case needsAllRecords(n): // CheckTotals decides.
 		case n.Role == graph.Operator && n.Stateful && !n.Asynchronous && !n.ReplacesEventTime():
 			unbounded = append(unbounded, n.ID)
@@ -87,7 +90,16 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 
 // hasFixedWindows reports whether n has event-time windows whose bounds do not depend on the records.
 func hasFixedWindows(n *graph.Node) bool {
-	return n.Windows != nil && n.Windows.Assigner.Spec().EventTime() && n.Windows.Assigner.Spec().Kind != windowkind.Session
+	if n.Windows == nil {
+		return false
+	}
+	spec := n.Windows.Assigner.Spec()
+	return spec.EventTime() && spec.Kind != windowkind.Session && spec.Kind != windowkind.Custom
+}
+
+// hasCustomWindows reports whether n has event-time windows of window.By.
+func hasCustomWindows(n *graph.Node) bool {
+	return n.Windows != nil && n.Windows.Assigner.Spec().EventTime() && n.Windows.Assigner.Spec().Kind == windowkind.Custom
 }
 
 func followsWallClock(n *graph.Node) bool {
