@@ -30,7 +30,7 @@ import (
 // Timers are also set through their handles. The operator is written with one subtask, which
 // receives all operator state; the job redistributes the elements when it restores. fill runs
 // during Write, and the operator's whole state is held in memory. Bootstrap returns an error if the
-// operator id is empty or already in use.
+// operator id is empty or already in use. A time to live counts from the time of Write, also in event time.
 func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state.Registry) S, fill func(keys *Keys[K], handles S) error) error {
 	d, err := declareNew(w, operator, newS)
 	if err != nil {
@@ -49,7 +49,7 @@ func Bootstrap[K comparable, S any](w *Writer, operator string, newS func(*state
 	all := keygroup.Range{First: 0, Last: w.max - 1}
 	p.write = func(_ context.Context, p *plannedOperator, sub *snapshot.Subtask, fw *snapshot.FileWriter) error {
 		return withPool(func(pool *memory.Pool) error {
-			st, err := bind[K](d, all, w.max, pool, w.millis)
+			st, err := bind[K](d, all, w.max, pool, w.millis, nil)
 			if err != nil {
 				return err
 			}
@@ -127,7 +127,7 @@ func BootstrapUnkeyed[S any](w *Writer, operator string, newS func(*state.Regist
 // warning to slog.Default.
 //
 // fn runs during Write, with one key group in memory at a time. TTL access times are set to the
-// time of the snapshot. An operator can be edited only once.
+// time of the snapshot, or with state.InEventTime to its watermark. An operator can be edited only once.
 func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Registry) S, fn func(key K, handles S) error, keys ...K) error {
 	p, err := w.find(operator)
 	if err != nil {
@@ -220,7 +220,7 @@ func (e *editor[K, S]) write(ctx context.Context, p *plannedOperator, sub *snaps
 }
 
 func (e *editor[K, S]) group(ctx context.Context, p *plannedOperator, op *snapshot.Operator, at groupLocation, claimed map[string]bool, pool *memory.Pool, fw *snapshot.FileWriter) error {
-	st, err := bind[K](e.d, keygroup.Range{First: at.group, Last: at.group}, op.MaxParallelism, pool, e.w.from.clock())
+	st, err := bind[K](e.d, keygroup.Range{First: at.group, Last: at.group}, op.MaxParallelism, pool, e.w.from.clock(), op.Subtasks)
 	if err != nil {
 		return err
 	}

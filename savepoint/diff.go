@@ -153,6 +153,9 @@ func (s State) form() string {
 	if s.TTL {
 		text += ", with a time to live"
 	}
+	if s.TTLInEventTime {
+		text += " in event time"
+	}
 	return text
 }
 

@@ -93,6 +93,8 @@ type State struct {
 	// Slices state.
 	Detail string `json:"detail,omitempty"`
 	TTL    bool   `json:"ttl,omitempty"`
+	// TTLInEventTime is true if the time to live has the option state.InEventTime.
+	TTLInEventTime bool `json:"ttl_in_event_time,omitempty"`
 	// Count is the number of keys of a keyed state, or the number of elements of an operator state.
 	// Bytes is their uncompressed size. Groups is the number of key groups that have entries.
 	Count  int64 `json:"count"`
@@ -211,7 +213,7 @@ func (s *Snapshot) optional(f *codec.Format) func([]byte) any {
 func statesOf(op *snapshot.Operator) []State {
 	var states []State
 	for _, st := range op.States {
-		out := State{Name: st.Name, Kind: st.Kind, Format: st.Format, Detail: st.Detail, TTL: st.TTL}
+		out := State{Name: st.Name, Kind: st.Kind, Format: st.Format, Detail: st.Detail, TTL: st.TTL, TTLInEventTime: st.EventTime}
 		if st.Key.ID != "" {
 			out.MapKeyFormat = &st.Key
 		}

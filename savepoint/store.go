@@ -64,9 +64,10 @@ type store[K comparable, S any] struct {
 	handles S
 }
 
-// bind returns an empty store for a range of key groups.
-func bind[K comparable, S any](d *declared[S], groups keygroup.Range, max int, pool *memory.Pool, now func() int64) (*store[K, S], error) {
+// bind returns an empty store for a range of key groups. The stored subtasks, if any, supply its event time.
+func bind[K comparable, S any](d *declared[S], groups keygroup.Range, max int, pool *memory.Pool, now func() int64, stored []snapshot.Subtask) (*store[K, S], error) {
 	s := &store[K, S]{}
+	s.cur.Event.Stop(snapshot.ExpiredUntil(stored), snapshot.LastWrite(stored, now()))
 	s.reg = d.reg.Bind(&s.cur)
 	s.handles = d.newS((*state.Registry)(s.reg))
 	err := s.reg.Err()
@@ -164,7 +165,8 @@ func (s *store[K, S]) states() []snapshot.State {
 // set to that key. newS is the constructor of the job's function, or a constructor that declares
 // some of its states.
 //
-// Each holds one key group in memory at a time. TTLs are evaluated at the time of the snapshot.
+// Each holds one key group in memory at a time. TTLs are evaluated at the time of the snapshot, or
+// with state.InEventTime at its watermark.
 // Changes that fn makes are discarded. If fn returns an error, Each stops and returns it, wrapped.
 func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string, newS func(*state.Registry) S, fn func(key K, handles S) error) error {
 	op, err := s.operator(operator)
@@ -186,7 +188,7 @@ func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string
 	return withPool(func(pool *memory.Pool) error {
 		for _, p := range locations {
 			groups := keygroup.Range{First: p.group, Last: p.group}
-			st, err := bind[K](d, groups, op.MaxParallelism, pool, s.clock())
+			st, err := bind[K](d, groups, op.MaxParallelism, pool, s.clock(), op.Subtasks)
 			if err != nil {
 				return err
 			}

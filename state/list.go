@@ -25,14 +25,15 @@ func (l *List[T]) Add(v T) error {
 	if p == nil {
 		return ErrNoKey
 	}
+	at := c.TTL.Created(c.Cursor)
 	if c.Raw {
-		*(*T)(c.PushRaw(p)) = v
+		*(*T)(c.PushRaw(p, at)) = v
 		c.Field.Grown(p)
 		return nil
 	}
 	b, err := c.Bytes(erased.Borrow(erased.RefTo(&v)))
 	if err == nil {
-		c.PushEncoded(p, c.Cursor.Arena, c.Cursor.Now, b)
+		c.PushEncoded(p, c.Cursor.Arena, at, b)
 		c.Field.Grown(p)
 	}
 	return err
@@ -52,20 +53,21 @@ func (l *List[T]) write(vs []T, replace bool) error {
 	if p == nil {
 		return ErrNoKey
 	}
+	at := c.WriteTime(p, replace)
 	c.Buf = c.Buf[:0]
 	for i := 0; i < len(vs) && !c.Raw; i++ {
 		b, err := c.Bytes(erased.Borrow(erased.RefTo(&vs[i])))
 		if err != nil {
 			return err
 		}
-		c.Buf = c.AppendElement(c.Buf, c.Cursor.Now, b)
+		c.Buf = c.AppendElement(c.Buf, at, b)
 	}
 	if replace {
 		c.Truncate(p, len(vs) > 0)
 	}
 	if c.Raw {
 		for i := range vs {
-			*(*T)(c.PushRaw(p)) = vs[i]
+			*(*T)(c.PushRaw(p, at)) = vs[i]
 		}
 	} else if len(vs) > 0 {
 		c.PushBuffer(p, len(vs))
@@ -96,21 +98,26 @@ func (l *List[T]) Get() ([]T, error) {
 		copy(vs, unsafe.Slice((*T)(cell.Start(rest)), len(vs)))
 		return vs, nil
 	}
-	for i := range vs {
-		_, b, size := c.Element(rest)
+	n := 0
+	var err error
+	for range vs {
+		at, b, size := c.Element(rest)
 		rest = rest[size:]
-		var err error
-		if c.Raw {
-			vs[i] = *(*T)(cell.Start(b))
-		} else if err = c.Decode(b, c.Cursor.Arena, erased.RefTo(&vs[i])); err != nil {
-			c.Err = err
-			if i == 0 {
-				return nil, err
-			}
-			return vs[:i], err
+		if c.TTL.EventTime && c.IsHidden(at) {
+			continue
 		}
+		if c.Raw {
+			vs[n] = *(*T)(cell.Start(b))
+		} else if err = c.Decode(b, c.Cursor.Arena, erased.RefTo(&vs[n])); err != nil {
+			c.Err = err
+			break
+		}
+		n++
 	}
-	return vs, nil
+	if n == 0 {
+		return nil, err
+	}
+	return vs[:n], err
 }
 
 // All iterates over the elements in order. Elements added during the iteration are not visited, and

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -35,8 +36,8 @@ func KeyCodec[K comparable](c codec.Codec[K]) Option {
 	return func(o *options) { o.core().KeyCodec = anycodec.Of(c) }
 }
 
-// TTLOption configures when a time to live restarts, whether expired values are visible, or how
-// they are removed.
+// TTLOption configures the clock of a time to live, when it restarts, whether expired values are
+// visible, or how they are removed.
 type TTLOption interface{ apply(*cell.TTL) error }
 
 type ttlMode int
@@ -55,6 +56,18 @@ const (
 	// DisableCleanupInBackground keeps expired values until they are read or a snapshot is
 	// restored. A value that is never read again uses memory indefinitely.
 	DisableCleanupInBackground
+	// InEventTime measures the time to live in event time instead of on the wall clock. A replay then
+	// gives the results of the live job, and downtime expires nothing.
+	//
+	// A write gives a value the time of the current record or event timer, unless the value already has
+	// a later time. A record or timer at time t does not see a value whose time plus the time to live is
+	// at or before t. A record behind the watermark does not see what has expired at the watermark
+	// either, but it does see its own writes. Calls without an event time, such as processing timers,
+	// use the watermark. Only the watermark removes values, and the final watermark removes none.
+	//
+	// The stream needs watermarks, and a record without an event time is a bad record. The option
+	// excludes ReturnExpiredIfNotCleanedUp.
+	InEventTime
 )
 
 func (m ttlMode) apply(t *cell.TTL) error {
@@ -65,6 +78,8 @@ func (m ttlMode) apply(t *cell.TTL) error {
 		t.Lenient = m == ReturnExpiredIfNotCleanedUp
 	case DisableCleanupInBackground:
 		t.Sweep = 0
+	case InEventTime:
+		t.EventTime = true
 	default:
 		return fmt.Errorf("unknown TTL option %d", int(m))
 	}
@@ -97,16 +112,21 @@ func (n cleanup) apply(t *cell.TTL) error {
 	return nil
 }
 
+var errLenientInEventTime = errors.New("with ReturnExpiredIfNotCleanedUp, results would depend on when the cleanup runs, " +
+	"which InEventTime rules out; remove one of the two options")
+
 // TTL gives the state a time to live of d, which must be at least a millisecond. A value expires
-// when its last access was d or longer ago, in milliseconds of the wall clock. Each value, list element
-// and map entry expires separately. Expired values are removed when they are read and in the background.
+// when its last access was d or longer ago, in milliseconds of the wall clock or, with
+// InEventTime, of event time. Each value, list element and map entry expires separately. Expired values
+// are removed when they are read and in the background.
 // They are omitted from snapshots, unless the snapshot shares the files of the lsm backend.
 //
-// The time during which the job was down counts only once the overdue timers have fired and the backlog
-// of the start has been read; see connector.BacklogReporter.
+// On the wall clock, the time during which the job was down counts only once the overdue timers have
+// fired and the backlog of the start has been read; see connector.BacklogReporter.
 //
 // A time to live may be changed, enabled or disabled between runs of a job. When it is enabled, the
-// time of existing values starts at the restore.
+// time of existing values starts at the restore, or with InEventTime at the highest event time of the
+// operator's records. It may change from the wall clock to event time, but not back.
 func TTL(d time.Duration, opts ...TTLOption) Option {
 	return func(target *options) {
 		o := target.core()
@@ -118,6 +138,9 @@ func TTL(d time.Duration, opts ...TTLOption) Option {
 			if err := opt.apply(&o.TTL); err != nil {
 				o.Err = err
 			}
+		}
+		if o.TTL.EventTime && o.TTL.Lenient {
+			o.Err = errLenientInEventTime
 		}
 	}
 }

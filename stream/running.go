@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/operator/running"
+	"github.com/weirstream/weir/state"
 )
 
 // Reduce keeps one value per key and emits it after every record, with the event time of that
@@ -72,8 +73,12 @@ func RunningTopFunc[K comparable, T, Out any](s Keyed[K, T], id string, n int, c
 
 // TimeToLive makes Reduce, RunningAggregate, RunningTop or RunningTopFunc forget a key that has had
 // no record for d, which must be at least a millisecond. The key's next record starts from scratch.
-// The clock is the wall clock, and the rules of state.TTL apply. The option has no effect in batch
-// mode. By default a key is never forgotten.
-func TimeToLive(d time.Duration) Option {
-	return option{Name: "TimeToLive", Owners: "Reduce, RunningAggregate, RunningTop and RunningTopFunc", Value: d}
+// By default a key is never forgotten.
+//
+// The rules of state.TTL apply. The clock is the wall clock, on which the option has no effect in batch
+// mode. With state.InEventTime, a record starts from scratch if it is d or more after all earlier
+// records of its key, so a replay gives the same results. opts may also set the cleanup.
+func TimeToLive(d time.Duration, opts ...state.TTLOption) Option {
+	value := running.TimeToLive{Duration: d, Options: opts}
+	return option{Name: "TimeToLive", Owners: "Reduce, RunningAggregate, RunningTop and RunningTopFunc", Value: value}
 }

@@ -19,7 +19,7 @@
 //
 // The steps are Push, PushAt, Watermark, AdvanceClock, End, Snapshot, Restore and Rescale. Both clocks are virtual and
 // move only in a step. Watermark advances event time. AdvanceClock advances the wall clock, which drives
-// processing-time timers and state TTL. A call of stream.AsyncMap takes no time on that clock, unless it uses [Sleep].
+// processing-time timers and a TTL on the wall clock. A call of stream.AsyncMap takes no time on that clock, unless it uses [Sleep].
 //
 // # Checking output and state
 //

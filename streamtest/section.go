@@ -247,7 +247,11 @@ func types(named ...reflect.Type) []reflect.Type { return named }
 func inspect[K comparable, H any](s keyState[K], opts []state.Option, named []reflect.Type, declare func(*state.Registry, []state.Option) H, read func(H) error) {
 	s.c.t.Helper()
 	if s.field.Lifetime > 0 {
-		opts = append(slices.Clip(opts), state.TTL(time.Duration(s.field.Lifetime)*time.Millisecond))
+		var clock []state.TTLOption
+		if s.field.EventTime {
+			clock = append(clock, state.InEventTime)
+		}
+		opts = append(slices.Clip(opts), state.TTL(time.Duration(s.field.Lifetime)*time.Millisecond, clock...))
 	}
 	asked := state.NewRegistry(s.operator)
 	(*cell.Registry)(asked).SetStored(s.field.State())
@@ -302,6 +306,7 @@ func goTypeHint(form string, named []reflect.Type) string {
 // open restores the key's entry into a temporary store and passes the store to read.
 func (s keyState[K]) open(fields []*entry.Field, cur *entry.Cursor, read func(*heap.Store[K]) error) {
 	s.c.t.Helper()
+	cur.Event.Stop(entry.NoEventTime, entry.NoEventTime) // The section lacks what has expired at the watermark.
 	pool := memory.NewPool(0)
 	store, err := heap.New[K](heap.Options{
 		Operator: s.operator, Fields: fields, Cursor: cur, MaxParallelism: s.max, Pool: pool,

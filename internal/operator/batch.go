@@ -60,6 +60,11 @@ type batch struct {
 // operator calls Observe. From here until EndBatch, a panic is attributed to the current key.
 func (k *Keyed) BeginBatch(rows *stage.Rows, times []int64) error {
 	k.Count(rows, times)
+	if k.clock != nil {
+		if err := k.requireTimes(rows); err != nil {
+			return err
+		}
+	}
 	return k.BeginKeys(rows.Keys, rows.Hashes, times)
 }
 
@@ -68,6 +73,9 @@ func (k *Keyed) Count(rows *stage.Rows, times []int64) {
 	k.endDowntime()
 	k.leaveTier(rows.Keys.Len)
 	k.CountIn(rows.Keys.Len)
+	if k.clock != nil {
+		k.clock.times = rows.Times
+	}
 	latest := k.Observe(times)
 	if k.eventTimers && k.guard != nil {
 		k.guard.latest = max(k.guard.latest, latest)
@@ -97,6 +105,9 @@ func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) err
 			return err
 		}
 		k.store.Tick()
+	}
+	if k.clock != nil {
+		k.clock.showRecords()
 	}
 	b.nextClock = k.store.Pace()
 	b.nextTick = min(b.nextClock, b.nextPrefetch, b.nextStrings)

@@ -7,7 +7,7 @@
 //   - Base has the inputs and outputs, and does nothing in the other methods of stage.Operator. Sources and
 //     sinks embed it, and Stateless makes an operator from it and a record loop.
 //   - Unkeyed adds operator state and the current watermark.
-//   - Keyed adds the store of keyed state, both timer domains, the clock of the TTL, the
+//   - Keyed adds the store of keyed state, both timer domains, the clocks of the TTL, the
 //     key for error messages, and snapshots.
 //
 // # Writing a keyed operator

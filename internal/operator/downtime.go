@@ -31,16 +31,16 @@ type downtimeHold struct {
 }
 
 // HasTTL implements graph.Expirer.
-func (f *Factory) HasTTL() bool { return f.states.hasTTL() }
+func (f *Factory) HasTTL() bool { return f.states.hasWallClockTTL() }
 
-func (s States) hasTTL() bool {
-	return slices.ContainsFunc(s.fields, func(f *entry.Field) bool { return f.TTL })
+func (s States) hasWallClockTTL() bool {
+	return slices.ContainsFunc(s.fields, func(f *entry.Field) bool { return f.TTL && !f.EventTime })
 }
 
 // holdExpiry precedes the restore of the store. It does nothing for an operator that has set a Hold of its own.
 func (k *Keyed) holdExpiry() {
 	r := k.Context.Restore
-	if r == nil || len(r.Downtimes) == 0 || !k.states.hasTTL() || k.Cursor.Hold != nil {
+	if r == nil || len(r.Downtimes) == 0 || !k.states.hasWallClockTTL() || k.Cursor.Hold != nil {
 		return
 	}
 	if k.Context.AfterBacklog(k.backlogProcessed) {

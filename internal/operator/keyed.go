@@ -70,6 +70,8 @@ type Keyed struct {
 	// maxEventTime is the highest event time of the records of this attempt.
 	maxEventTime int64
 	downtime     downtimeHold
+	// clock is nil unless a state has a time to live in event time.
+	clock *eventClock
 	// Flush publishes tallies and pairs. pairs is nil unless the operator is a join.
 	tallies []*stage.Tally
 	pairs   *Pairs
@@ -95,6 +97,9 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 		r.BindGroups(groupsOf(c), c.MaxParallelism)
 	}
 	k.holdExpiry()
+	if k.states.hasEventTimeTTL() {
+		k.clock = newEventClock(c, &k.Cursor)
+	}
 	k.main, err = openStore(c, k.keys, &k.Cursor, k.states, &diversion{keyed: k})
 	k.store = k.main
 	if err != nil {
@@ -107,7 +112,11 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	if !k.Windowed { // A timer of the user may set the next one without end.
 		k.guard = &timerGuard{limit: k.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}
-	return k.restoreWatermark()
+	err = k.restoreWatermark()
+	if k.clock != nil {
+		k.clock.resume(k.Watermark)
+	}
+	return err
 }
 
 // abort handles a failure of the store. User code may recover the panic that follows, so abort takes
@@ -204,6 +213,9 @@ func (k *Keyed) VisitKeys(keys erased.Slice, hashes []uint32, fn func(key erased
 // visit calls fn with the first n keys.
 func (k *Keyed) visit(keys erased.Slice, hashes []uint32, fn func(key erased.Ref) error) (n int, err error) {
 	caller := k.running
+	if k.clock != nil {
+		k.clock.showWatermark(k.maxEventTime)
+	}
 	n = k.bind(keys, hashes)
 	for i := range n {
 		k.requireIntact()
@@ -283,6 +295,12 @@ func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part.Downtimes = k.storedDowntimes()
 	if k.eventTimers {
 		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()
+	}
+	if k.clock != nil {
+		part.ExpiredUntil = k.clock.storedHorizon()
+	}
+	if k.clock != nil && !k.Windowed { // A record that is late now must be late after a restore too.
+		k.StoreVisibleWatermark(&part)
 	}
 	return part, nil
 }

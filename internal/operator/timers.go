@@ -48,6 +48,9 @@ func (k *Keyed) FireTimers(upTo int64, budget int) (fired int, more bool, err er
 	fired, more, err = k.store.AdvanceEventTime(upTo, budget, k.fire)
 	k.endTimers(more)
 	k.running = noUserCode
+	if k.clock != nil {
+		k.clock.advanced(upTo, more)
+	}
 	if !more && upTo >= k.Watermark {
 		k.releaseExpiry()
 	}
@@ -117,6 +120,9 @@ func (k *Keyed) fireTimer(at int64) error {
 	}
 	k.store.loadKey(k.timerKey)
 	k.Context.Current.Timer = at
+	if k.clock != nil {
+		k.clock.showTimer(k.domain, at, k.maxEventTime)
+	}
 	if k.guard == nil {
 		return k.callTimer(at)
 	}
@@ -164,6 +170,9 @@ func (k *Keyed) fireOverdue(times []int64) error {
 
 // fireCurrentKey fires the event timers of the current key up to and including the watermark.
 func (k *Keyed) fireCurrentKey() error {
+	if c := k.clock; c != nil { // Other keys still have earlier timers.
+		defer func(fired int64) { c.fired = fired }(c.fired)
+	}
 	for {
 		at, ok := k.store.NextTimer(entry.EventTime)
 		if !ok || at > k.Watermark {

@@ -14,6 +14,9 @@ func (k *Keyed) Announce(wm int64) {
 		return
 	}
 	k.Watermark = wm
+	if k.clock != nil {
+		k.clock.announce(wm)
+	}
 	if k.eventTimers {
 		k.due.add(wm)
 	}

@@ -12,6 +12,7 @@
 //   - downtime: times to live and Dedupe after downtime and in backlogs.
 //   - erasure: the time within which removed data leaves the files of a job.
 //   - eventtime: idleness, assigned event time, and the watermarks that survive a restart.
+//   - eventttl: the time to live in event time.
 //   - evolution: changed types in every place that stores a type of the user.
 //   - growth: the cost of every operator and state method as one key grows.
 //   - killmatrix: jobs that are killed and recovered.

@@ -2,7 +2,7 @@ package graph
 
 import "slices"
 
-// Expirer is the factory of an operator that may have state with a time to live.
+// Expirer is the factory of an operator that may have state with a time to live on the wall clock.
 type Expirer interface {
 	HasTTL() bool
 }

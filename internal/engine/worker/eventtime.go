@@ -100,6 +100,7 @@ func withoutEventTime(op *snapshot.Operator, selects func(snapshot.Subtask) bool
 		if s := &kept.Subtasks[i]; selects(*s) {
 			s.Watermark, s.Interrupted = nil, false
 			s.EventTime, s.Expiry = nil, nil
+			s.ExpiredUntil = nil
 		}
 	}
 	return &kept

@@ -124,6 +124,9 @@ func (c *Call) Keyed(out *erased.Type, newOperator func() operator.Stateful) {
 	c.Node.Keyed = true
 	c.KeyFunction = c.In[0].keyFunction
 	c.setFactory(c.In[0].Keys, out, newOperator)
+	if c.Factory.HasEventTimeTTL() {
+		c.expireInEventTime()
+	}
 }
 
 // Unkeyed is Keyed for an operator that embeds operator.Unkeyed.

@@ -89,6 +89,21 @@ func (c *Call) JoinInEventTime() {
 	}
 }
 
+// expireInEventTime declares an operator that has state with a time to live in event time.
+func (c *Call) expireInEventTime() {
+	c.EventTime = graph.UsesEventTime
+	if c.Failures.CheckTime != nil { // Windows have a stricter check.
+		return
+	}
+	var missing [2]error
+	for i, in := range c.In {
+		if in.Keys != nil { // The records of a broadcast stream use the watermark.
+			missing[i] = operator.ErrNoTime
+		}
+	}
+	c.Failures.CheckTime = operator.RequireTime(missing[:]...)
+}
+
 // NoTimestamp returns the error for a record without an event time on one of two inputs.
 func NoTimestamp(input int) error {
 	return fmt.Errorf("%s stream: %w %s", InputNames[input], window.ErrNoTimestamp, operator.NoTimestampRemedy)

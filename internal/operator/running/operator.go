@@ -2,7 +2,6 @@ package running
 
 import (
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -39,12 +38,7 @@ const pendingState = "pending"
 // add adds a running operator to the job. migration is as in operator.Evolution, and stored holds the
 // options of the state.
 func add(c *declare.Call, out *erased.Type, migration string, stored []state.Option, newFold func(*env) fold) declare.Stream {
-	var ttl []state.Option
-	if d, ok := c.Take("TimeToLive"); ok {
-		c.Describe("time to live", d)
-		// Reads renew the time, because a record that does not change the state only reads it.
-		ttl = append(ttl, state.TTL(d.(time.Duration), state.OnReadAndWrite))
-	}
+	ttl := takeTimeToLive(c)
 	c.Total = ttl == nil
 	c.Keyed(out, func() operator.Stateful { return &runningOp{newFold: newFold, stored: stored, ttl: ttl} })
 	c.ForgetOnRequest()
@@ -73,8 +67,10 @@ func (o *runningOp) DeclareStates(r *state.Registry) (operator.States, error) {
 		// The states depend on the run, so they are not compared with those that the job has declared.
 		r = (*state.Registry)(cell.NewRegistry(o.Context.Operator).Bind(&o.Cursor))
 		o.defers = defers(o.Context)
-		if o.Context.Batch {
-			o.ttl = nil // A key that expired would lose a result that has not been emitted.
+		// On the wall clock, a key that expired would lose a result that has not been emitted. In event time, only a
+		// watermark removes a key, and batch mode has none.
+		if o.Context.Batch && !cell.Collect(o.ttl).TTL.EventTime {
+			o.ttl = nil
 		}
 	}
 	o.env = env{registry: r, out: o.Main, options: slices.Concat(o.stored, o.ttl)}

@@ -22,9 +22,11 @@ type base struct {
 	results *stage.Emitter
 
 	// The following fields are nil without stream.ProcessWindow, stream.LatestBy and stream.Retract, respectively.
-	function  *function.Window
-	latest    *latest
-	retractor *retractor
+	function *function.Window
+	// inEventTime is true if function is called for event-time windows.
+	inEventTime bool
+	latest      *latest
+	retractor   *retractor
 
 	// process calls the function. contents is an accumulator, or a lease of records.
 	process func(f window.Firing, contents erased.Ref) error
@@ -55,6 +57,7 @@ func (b *base) finishStates(r *state.Registry, windows *entry.Field, timers ...e
 	(*cell.Registry)(r).Declare(windows, cell.Options{}, func() error { return nil })
 	builtIn := (*cell.Registry)(r).Fields()
 	b.function = new(function.Window)
+	b.inEventTime = b.spec.Windows.Spec().EventTime()
 	err := b.function.Declare(&b.Keyed, timers, func() function.Instance { return b.spec.construct(b) })
 	states := operator.RegistryStates(r)
 	states.BuiltIn = builtIn
@@ -148,6 +151,9 @@ func (b *base) fireDecoded(d *drops, key erased.Ref, f window.Firing, acc erased
 // callFunction calls the function of stream.ProcessWindow.
 func (b *base) callFunction(key erased.Ref, f window.Firing, contents erased.Ref, at int64) error {
 	b.function.Begin(key, at, b.results)
+	if b.inEventTime { // One timer can fire several windows, depending on the steps of the watermark.
+		b.AccessAt(at)
+	}
 	if err := b.process(f, contents); err != nil {
 		return err
 	}

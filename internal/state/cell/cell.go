@@ -72,8 +72,11 @@ func (c *cell) ClearOnDisk(p entry.Ptr) {
 }
 
 // loadTime reads the time of last access from the start of src. If timed is false, src has no such
-// time and now is used.
+// time and the current time is used.
 func (c *cell) loadTime(src []byte, timed bool, now int64) (at int64, rest []byte, err error) {
+	if !timed && c.TTL.EventTime {
+		return c.Cursor.Event.Default, src, nil
+	}
 	if !timed {
 		return now, src, nil
 	}

@@ -70,6 +70,10 @@ func (c *List) adopt() {
 		c.Field.Expire, c.Field.Size = c.expire, listSlotSize+8
 		c.Field.Prune = c.TTL.pruneElements(c.Place.Format.Size)
 	}
+	if c.TTL.EventTime {
+		c.Field.Expire, c.Field.Size = c.expireUnordered, listSlotSize+16
+		c.Field.ExpireAll = func(p entry.Ptr, a *memory.Arena, now int64) { c.filter(p, a, now, false) }
+	}
 	c.plain = !c.Raw || c.Place.layout.Plain() && c.Head+c.Place.layout.Size() == c.stride
 	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
 	c.Place.state = c.Field.Name
@@ -96,11 +100,11 @@ func (c *List) AppendElement(dst []byte, at int64, b []byte) []byte {
 	return snapshot.AppendItem(dst, c.Place.Format.Size, b)
 }
 
-// PushRaw appends a raw element and returns the address at which to write its value.
-func (c *List) PushRaw(p entry.Ptr) unsafe.Pointer {
+// PushRaw appends a raw element with the time of last access at, and returns the address at which to write its value.
+func (c *List) PushRaw(p entry.Ptr, at int64) unsafe.Pointer {
 	e := c.extend(p, c.Cursor.Arena, 1, c.stride)
 	if c.Head > 0 {
-		putTime(e, c.Cursor.Now)
+		putTime(e, at)
 	}
 	return unsafe.Add(e, c.Head)
 }
@@ -152,6 +156,9 @@ func (c *List) extend(p entry.Ptr, a *memory.Arena, n, size int) unsafe.Pointer 
 	used := int(s.Used)
 	if used == 0 && c.TTL.On() {
 		*c.skipped(p) = 0
+		if c.TTL.EventTime {
+			*c.nextScan(p) = 0
+		}
 	}
 	b := a.Bytes(s.Block, 0)
 	if used+size > cap(b) {
@@ -198,6 +205,9 @@ func (c *List) Len(p entry.Ptr) int {
 	if !c.TTL.On() || c.TTL.Lenient {
 		return int(s.Count)
 	}
+	if c.TTL.EventTime {
+		return c.visible(p)
+	}
 	return c.live(c.Cursor.Arena.Bytes(s.Block, int(s.Used)), c.Cursor.Now)
 }
 
@@ -234,7 +244,8 @@ func (c *List) Unread(p entry.Ptr) (from, to int) {
 
 // StartRead begins a read of the list and resets Err. It returns the current entry, or nil if there is
 // nothing to read. Unless it returns nil, EndRead must follow. If whole is false, the read may stop early,
-// and must skip the hidden elements that a clock which was set back has left behind a visible element.
+// and must skip the hidden elements that a clock which was set back has left behind a visible element. In
+// event time, every read must skip hidden elements.
 func (c *List) StartRead(whole bool) entry.Ptr {
 	p, err := c.Current()
 	c.Err = err

@@ -15,14 +15,17 @@ import (
 func (c *List) EachOnDisk(p entry.Ptr, yield func(value []byte) bool) (more bool) {
 	more = true
 	for rows := c.Field.Spill.Rows(p, nil, nil); more && rows.Next(); {
-		visible := false
+		needed := false
 		for _, rest := snapshot.OpenPiece(rows.Row().Piece); more && len(rest) > 0; {
 			var e snapshot.Element
-			if e, rest = c.Field.Spill.Cut(rest); !c.IsHidden(e.Accessed) {
-				visible, more = true, yield(e.Value)
+			e, rest = c.Field.Spill.Cut(rest)
+			if !c.IsHidden(e.Accessed) {
+				needed, more = true, yield(e.Value)
+			} else if !c.expiredAt(e.Accessed, c.Cursor.Now) {
+				needed = true
 			}
 		}
-		if !visible {
+		if !needed {
 			c.Field.Spill.Replace(p, rows.Row(), nil)
 		}
 	}
@@ -42,7 +45,7 @@ func (c *List) filterOnDisk(p entry.Ptr) {
 				count--
 				c.Generation++
 			case c.TTL.OnRead:
-				kept = c.AppendElement(kept, c.Cursor.Now, e.Value)
+				kept = c.AppendElement(kept, c.TTL.afterRead(e.Accessed), e.Value)
 			default:
 				kept = append(kept, e.Encoded...)
 			}

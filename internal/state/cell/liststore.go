@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// filter removes the elements that have expired at now. If renew is true, it sets the time of the
-// remaining elements to now.
+// filter removes the elements that have expired at now. If renew is true, the remaining elements count
+// as read.
 func (c *List) filter(p entry.Ptr, a *memory.Arena, now int64, renew bool) {
 	s := c.Slot(p)
 	*c.skipped(p) = 0
@@ -35,7 +35,7 @@ func (c *List) filter(p entry.Ptr, a *memory.Arena, now int64, renew bool) {
 		if !c.TTL.expired(at, now) {
 			copy(dst[used:], from[:size])
 			if renew {
-				putTime(Start(dst[used:]), now)
+				putTime(Start(dst[used:]), c.TTL.afterRead(at))
 			}
 			used += size
 		}

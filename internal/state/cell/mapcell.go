@@ -164,8 +164,8 @@ func (c *Map[K]) read(s *hashmap.Slot, i int, e unsafe.Pointer) {
 	a, at := c.Cursor.Arena, *TimeAt(e)
 	if c.TTL.expired(at, c.Cursor.Now) {
 		c.removeAt(s, i)
-	} else if c.TTL.OnRead && at != c.Cursor.Now {
-		*TimeAt(c.Maps.Own(s, a, i, e)) = c.Cursor.Now
+	} else if c.TTL.OnRead && c.TTL.afterRead(at) != at {
+		*TimeAt(c.Maps.Own(s, a, i, e)) = c.TTL.Renewed(at)
 	}
 }
 
@@ -228,7 +228,7 @@ func (c *Map[K]) Len(p entry.Ptr) int {
 	}
 	n := 0
 	for i := range int(s.Count) {
-		if !c.TTL.expired(*TimeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
+		if c.TTL.Visible(*TimeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
 			n++
 		}
 	}
@@ -237,9 +237,17 @@ func (c *Map[K]) Len(p entry.Ptr) int {
 
 // IsEmpty removes expired entries until it finds a visible entry.
 func (c *Map[K]) IsEmpty(p entry.Ptr) bool {
-	for s := c.Slot(p); c.Field.Has(p); c.removeAt(s, int(s.Count)-1) {
-		if !c.Maps.Timed || !c.IsHidden(*TimeAt(c.Maps.At(s, c.Cursor.Arena, int(s.Count)-1))) {
+	if c.Field.Has(p) && !c.Maps.Timed {
+		return false
+	}
+	s := c.Slot(p)
+	for i := int(s.Count) - 1; i >= 0 && c.Field.Has(p); i-- {
+		at := *TimeAt(c.Maps.At(s, c.Cursor.Arena, i))
+		if !c.IsHidden(at) {
 			return false
+		}
+		if c.TTL.expired(at, c.Cursor.Now) {
+			c.removeAt(s, i)
 		}
 	}
 	return c.disk.isEmpty(p)

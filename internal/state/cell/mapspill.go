@@ -30,8 +30,8 @@ func (d *diskMap) read(p entry.Ptr, r entry.Row) (e snapshot.Element, visible bo
 	e = d.entryOf(r)
 	if d.expiredAt(e.Accessed, d.Cursor.Now) {
 		d.Field.Spill.Replace(p, r, nil)
-	} else if d.TTL.On() && d.TTL.OnRead && e.Accessed != d.Cursor.Now {
-		e.Accessed = d.Cursor.Now
+	} else if at := d.TTL.afterRead(e.Accessed); at != e.Accessed {
+		e.Accessed = at
 		d.Field.Spill.Replace(p, r, d.Field.Spill.Single(e))
 	}
 	return e, !d.IsHidden(e.Accessed)
@@ -49,9 +49,14 @@ func (d *diskMap) get(p entry.Ptr, key []byte) (value []byte, ok bool) {
 
 func (d *diskMap) put(p entry.Ptr, key, value []byte) {
 	rows := d.Field.Spill
-	piece := rows.Single(snapshot.Element{Accessed: d.Cursor.Now, Key: key, Value: value})
 	r, found := d.find(p, key)
-	if found && !d.IsHidden(d.entryOf(r).Accessed) {
+	at, visible := d.TTL.Created(d.Cursor), false
+	if found {
+		old := d.entryOf(r).Accessed
+		at, visible = d.TTL.Renewed(old), !d.IsHidden(old)
+	}
+	piece := rows.Single(snapshot.Element{Accessed: at, Key: key, Value: value})
+	if visible {
 		rows.Replace(p, r, piece)
 		return
 	}
@@ -69,12 +74,19 @@ func (d *diskMap) remove(p entry.Ptr, key []byte) {
 
 // isEmpty removes expired entries until it finds a visible entry.
 func (d *diskMap) isEmpty(p entry.Ptr) bool {
-	if d.TTL.On() && d.Field.Spilled(p) > 0 {
-		for rows := d.Field.Spill.Rows(p, nil, nil); rows.Next() && d.IsHidden(d.entryOf(rows.Row()).Accessed); {
+	if !d.TTL.On() || d.Field.Spilled(p) == 0 {
+		return d.Field.Spilled(p) == 0
+	}
+	for rows := d.Field.Spill.Rows(p, nil, nil); rows.Next(); {
+		at := d.entryOf(rows.Row()).Accessed
+		if !d.IsHidden(at) {
+			return false
+		}
+		if d.expiredAt(at, d.Cursor.Now) {
 			d.Field.Spill.Replace(p, rows.Row(), nil)
 		}
 	}
-	return d.Field.Spilled(p) == 0
+	return true
 }
 
 // each calls yield for the visible entries in key order. A non-nil from is the lowest key to visit.

@@ -62,7 +62,7 @@ func (c *Map[K]) Store(k K, v erased.Ref) error {
 		if c.IsHidden(*TimeAt(e)) {
 			c.Maps.HideFromWalks(s, i)
 		}
-		*TimeAt(e) = c.Cursor.Now
+		*TimeAt(e) = c.TTL.Renewed(*TimeAt(e))
 	}
 	if c.Place.Class > Block {
 		c.Field.Grown(p)
@@ -105,7 +105,7 @@ func (c *Map[K]) Insert(p entry.Ptr, k K, v erased.Ref) (err error) {
 	e := c.Maps.Insert(s, a, key, len(b))
 	*entry.Bits(p) |= c.Field.Bit
 	if c.Maps.Timed {
-		*TimeAt(e) = c.Cursor.Now
+		*TimeAt(e) = c.TTL.Created(c.Cursor)
 	}
 	at := unsafe.Add(e, c.Maps.ValueOffset)
 	if c.Place.Class > Block {

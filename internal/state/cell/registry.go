@@ -93,6 +93,7 @@ func (r *Registry) Declare(f *entry.Field, o Options, init func() error) {
 		return
 	}
 	f.Lifetime, f.Sweep, f.Lenient = o.TTL.Millis, o.TTL.Sweep, o.TTL.Lenient
+	f.EventTime = o.TTL.EventTime
 	r.fields = append(r.fields, f)
 	if err := init(); err != nil {
 		r.Fail(f.Name, err)

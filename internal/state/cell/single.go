@@ -101,7 +101,12 @@ func (c *Single) Lookup(v erased.Ref) (ok bool, err error) {
 }
 
 func (c *Single) lookupTimed(p entry.Ptr, v erased.Ref) (ok bool, err error) {
-	if ok = c.TTL.Lenient || !c.expired(p, c.Cursor.Now); ok {
+	if c.TTL.EventTime {
+		ok = c.TTL.Visible(*TimeAt(c.Field.At(p)), 0)
+	} else {
+		ok = c.TTL.Lenient || !c.expired(p, c.Cursor.Now)
+	}
+	if ok {
 		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
 			return false, err
 		}
@@ -115,7 +120,8 @@ func (c *Single) Read(p entry.Ptr) {
 	if c.expired(p, c.Cursor.Now) {
 		c.Clear(p, c.Cursor.Arena)
 	} else if c.TTL.OnRead {
-		*TimeAt(c.Field.At(p)) = c.Cursor.Now
+		at := TimeAt(c.Field.At(p))
+		*at = c.TTL.afterRead(*at)
 	}
 }
 
@@ -133,10 +139,21 @@ func (c *Single) Store(v erased.Ref) error {
 }
 
 // Written marks the value as present and updates its time of last access.
-func (c *Single) Written(p entry.Ptr) {
+func (c *Single) Written(p entry.Ptr) { c.writtenOr(p, (*Single).setTime) }
+
+// writtenOr takes setTime as a parameter, whose call has a low inlining cost. Written is then small enough to be inlined.
+func (c *Single) writtenOr(p entry.Ptr, setTime func(*Single, entry.Ptr)) {
+	if c.TTL.Millis != 0 {
+		setTime(c, p)
+	}
 	*entry.Bits(p) |= c.Field.Bit
-	if c.TTL.On() {
-		*TimeAt(c.Field.At(p)) = c.Cursor.Now
+}
+
+func (c *Single) setTime(p entry.Ptr) {
+	if at := TimeAt(c.Field.At(p)); c.Field.Has(p) {
+		*at = c.TTL.Renewed(*at)
+	} else {
+		*at = c.TTL.Created(c.Cursor)
 	}
 }
 
@@ -157,6 +174,9 @@ func (c *Single) Clear(p entry.Ptr, a *memory.Arena) {
 
 func (c *Single) expired(p entry.Ptr, now int64) bool {
 	at := *TimeAt(c.Field.At(p))
+	if c.TTL.EventTime {
+		return at <= c.Cursor.Event.Horizon-c.TTL.Millis
+	}
 	if at > now-c.TTL.Millis { // This usual case needs no look at the value.
 		return false
 	}
@@ -186,7 +206,11 @@ func (c *Single) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now 
 	if err != nil {
 		return err
 	}
-	if c.TTL.On() && c.TTL.expiredUnder(c.Cursor.Hold, at, now, src) {
+	hold := c.Cursor.Hold
+	if c.TTL.EventTime {
+		now, hold = c.Cursor.Event.Horizon, nil
+	}
+	if c.TTL.On() && c.TTL.expiredUnder(hold, at, now, src) {
 		return nil
 	}
 	if err := c.Place.load(src, c.Slot(p), a); err != nil {

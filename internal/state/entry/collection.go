@@ -73,7 +73,10 @@ func (f *Field) Grown(p Ptr) {
 
 // State describes the field as snapshots do.
 func (f *Field) State() snapshot.State {
-	return snapshot.State{Name: f.Name, Kind: string(f.Kind), Format: f.Format, Key: f.Key, Detail: f.Detail, TTL: f.TTL, ItemSize: f.ItemSize}
+	return snapshot.State{
+		Name: f.Name, Kind: string(f.Kind), Format: f.Format, Key: f.Key, Detail: f.Detail,
+		TTL: f.TTL, EventTime: f.EventTime, ItemSize: f.ItemSize,
+	}
 }
 
 // Row is some elements of a collection on disk.

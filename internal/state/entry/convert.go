@@ -31,6 +31,23 @@ func (f *Field) Conversion(stored snapshot.State) (Conversion, error) {
 	if stored.Kind != string(f.Kind) {
 		return Conversion{}, ErrKind
 	}
+	changesClock := stored.TTL && f.TTL && stored.EventTime != f.EventTime
+	if changesClock && stored.EventTime {
+		return Conversion{}, errToWallClock
+	}
+	conv, err := f.formatConversion(stored)
+	if changesClock {
+		// A record is processed after its event time, so no value expires early.
+		conv.Notes = append(conv.Notes, change.Info.Notef("its time to live is now in event time; stored values count from the wall-clock time of their last access"))
+	}
+	return conv, err
+}
+
+// errToWallClock is a refusal because event time can be any time behind the wall clock.
+const errToWallClock Refusal = "its time to live was in event time, and on the wall clock the stored values could expire at once; " +
+	"keep state.InEventTime, or first run the job without the time to live until it has taken a snapshot"
+
+func (f *Field) formatConversion(stored snapshot.State) (Conversion, error) {
 	if f.Kind == EventTimers || f.Kind == ProcessingTimers {
 		return Conversion{}, nil // the backend's own format
 	}

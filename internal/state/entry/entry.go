@@ -68,6 +68,9 @@ type Field struct {
 	// TTL is true if values carry a last-access time. Snapshots record it per section, so TTL may
 	// be switched on or off between runs.
 	TTL bool
+	// EventTime is true if those times are event times. The functions of such a field that run on the stage's goroutine
+	// ignore their argument now, and follow Cursor.Event.
+	EventTime bool
 	// Lifetime is the TTL in milliseconds, or 0 for none. Sweep is how many table positions to scan
 	// for expired values per record, or 0 for none.
 	Lifetime int64
@@ -104,6 +107,7 @@ type Field struct {
 	Expired func(p Ptr, now int64) bool
 	// Prune appends to dst the parts of an encoded value that have not expired at now, or nothing
 	// if all have. It is nil without a TTL. Any goroutine may call it, so it takes the Hold as an argument.
+	// Call it through Expiry.Prune.
 	Prune func(dst, value []byte, now int64, hold Hold) ([]byte, error)
 	// Patcher encodes the changes of a large map. It is nil for other kinds.
 	Patcher Patcher
@@ -157,7 +161,7 @@ type Cursor struct {
 	P Ptr
 	// Arena holds the variable parts of the operator's state.
 	Arena *memory.Arena
-	// Now is the time of the TTL clock in milliseconds, read once per batch.
+	// Now is the time of the wall clock in milliseconds, read once per batch if a field has a TTL on that clock.
 	Now int64
 	// Hold is nil unless expiry is delayed. The operator may replace it between batches.
 	Hold Hold
@@ -179,6 +183,8 @@ type Cursor struct {
 	// the current record on. A record has size bytes, and there may be fewer entries than records, or none.
 	// The results may be used only to prefetch.
 	Upcoming func() (records unsafe.Pointer, size uintptr, entries []Ptr)
+	// Event must be set before the store is created if a field has EventTime.
+	Event EventClock
 }
 
 // Domain is a time domain of timers.

@@ -5,7 +5,7 @@ import "math"
 // maxPace bounds how many records share a reading of the clock.
 const maxPace = 128
 
-// readTime sets the cursor's time if a field has a TTL.
+// readTime sets the cursor's time if a field has a TTL on the wall clock.
 func (c *core) readTime() {
 	if c.now != nil {
 		c.cur.Now = c.now()

@@ -457,7 +457,7 @@ func (f *Frozen) prune(field *entry.Field, value []byte) (live []byte, err error
 		return value, nil
 	}
 	s := f.scratch
-	if s.live, err = field.Prune(s.live[:0], value, f.now, f.hold); err != nil || len(s.live) == 0 {
+	if s.live, err = f.expiry.Prune(field, s.live[:0], value); err != nil || len(s.live) == 0 {
 		return nil, err
 	}
 	return s.live, nil

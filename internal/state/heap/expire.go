@@ -30,6 +30,8 @@ type sweep struct {
 	// lenient is true if reads return the expired values of the fields. A faster sweep would change those results, so
 	// such a sweep is never behind, and begins each run at the first key.
 	lenient bool
+	// eventTime is true if the fields expire in event time.
+	eventTime bool
 	// thorough is true for the sweep of a rewrite, which visits a key only once and so checks all of a large map.
 	thorough bool
 	// next is the position at which the sweep of the tables continues.
@@ -38,12 +40,20 @@ type sweep struct {
 	tier   tierSweep
 }
 
+// now returns the time by which the sweep paces itself. In a replay, event time passes much faster than the wall clock.
+func (s *sweep) now(cur *entry.Cursor) int64 {
+	if s.eventTime {
+		return cur.Event.Horizon
+	}
+	return cur.Now
+}
+
 // addToSweep makes the sweep of its kind cover a field.
 func (c *core) addToSweep(f *entry.Field) {
-	i := slices.IndexFunc(c.sweeps, func(s *sweep) bool { return s.lenient == f.Lenient })
+	i := slices.IndexFunc(c.sweeps, func(s *sweep) bool { return s.lenient == f.Lenient && s.eventTime == f.EventTime })
 	if i < 0 {
 		i = len(c.sweeps)
-		c.sweeps = append(c.sweeps, &sweep{lenient: f.Lenient, lifetime: f.Lifetime})
+		c.sweeps = append(c.sweeps, &sweep{lenient: f.Lenient, eventTime: f.EventTime, lifetime: f.Lifetime})
 	}
 	s := c.sweeps[i]
 	s.fields = append(s.fields, f)

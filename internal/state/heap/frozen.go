@@ -14,10 +14,9 @@ import (
 type Frozen struct {
 	core *core
 	seq  uint32
-	// now and hold are those of the cursor at the barrier. State that had expired by then is not encoded.
-	now  int64
-	hold entry.Hold
-	view memory.View
+	// expiry is that of the cursor at the barrier. State that had expired by then is not encoded.
+	expiry entry.Expiry
+	view   memory.View
 	// captures holds the tables, indexed by key group relative to the range's first. A capture's
 	// array is nil if the key group never had a key.
 	captures []capture
@@ -80,9 +79,8 @@ func (c *core) Freeze() *Frozen {
 	// From here on, changes are marked with the number of this snapshot, and so belong to the next delta.
 	c.seq++
 	c.holders.Add(1)
-	f := &Frozen{core: c, seq: c.seq, now: c.cur.Now, view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
+	f := &Frozen{core: c, seq: c.seq, expiry: c.cur.Expiry(), view: c.arena.Freeze(), captures: make([]capture, len(c.tables))}
 	f.largeMaps = c.cur.LargeMaps
-	f.hold = c.cur.Hold
 	f.rewriteTimes = c.rewrites.times
 	if c.delta.on {
 		f.removed, f.floor = c.endInterval()

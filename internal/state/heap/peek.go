@@ -37,6 +37,10 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 	} else if c.cache != nil && c.cache.mayHaveRows(g-c.groups.First) {
 		value, heads, err = c.cache.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field, admit)
 	}
+	expiry := c.cur.Expiry()
+	if f.TTL && !f.EventTime {
+		expiry.Now = c.now()
+	}
 	size := 0
 	add := func(piece []byte) (err error) {
 		pruned := piece[:0] // A single value is kept whole or not at all, so it needs no second copy.
@@ -51,7 +55,7 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 			}
 		}
 		if f.Prune != nil {
-			if piece, err = f.Prune(pruned, piece, c.now(), c.cur.Hold); len(piece) == 0 {
+			if piece, err = expiry.Prune(f, pruned, piece); len(piece) == 0 {
 				return err
 			}
 		}

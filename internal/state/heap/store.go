@@ -30,7 +30,7 @@ type Options struct {
 	Range          keygroup.Range
 	// Pool supplies the store's memory. It must outlive the store.
 	Pool *memory.Pool
-	// Clock returns the wall-clock time in milliseconds. It is required if a field has a TTL, and
+	// Clock returns the wall-clock time in milliseconds. It is required if a field has a TTL on that clock, and
 	// unused otherwise. The store reads it once per batch and in Tick.
 	Clock func() int64
 	// Tier, if not nil, makes the store a cache of the tier's rows, limited to the memory of Share.
@@ -132,7 +132,7 @@ type core struct {
 	load       groupLoad
 	// touched are the fields with a Touch function.
 	touched []*entry.Field
-	// sweeps has at most one lenient sweep and one other. Each scans at least perRecord positions for each record.
+	// sweeps has at most three sweeps: lenient, in event time, and other. Each scans at least perRecord positions for each record.
 	sweeps    []*sweep
 	perRecord int
 	now       func() int64
@@ -304,7 +304,8 @@ func (c *core) registerFields(fields []*entry.Field) error {
 		if f.TTL && f.Expire != nil && f.Sweep > 0 {
 			c.addToSweep(f)
 		}
-		if f.TTL && c.clock == nil {
+		usesWallClock := f.TTL && !f.EventTime
+		if usesWallClock && c.clock == nil {
 			return fmt.Errorf("state %q has a TTL, but the options have no clock", f.Name)
 		}
 		if d, ok := domainOf(f.Kind); ok {
@@ -315,7 +316,7 @@ func (c *core) registerFields(fields []*entry.Field) error {
 			c.timed = true
 			c.cur.Timers = registrar{c}
 		}
-		if f.TTL {
+		if usesWallClock {
 			c.now = c.clock
 		}
 	}

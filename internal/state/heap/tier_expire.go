@@ -61,7 +61,7 @@ func (c *Cache) sweepTier(s *sweep, records int) {
 	if !t.begun {
 		c.beginTierSweep(s)
 	}
-	now := c.store.cur.Now
+	now := s.now(c.store.cur)
 	// A lenient sweep follows only the records, and never the clock.
 	isOverdue := !s.lenient && now >= t.overdue
 	due := t.credit == sweepTogether || isOverdue
@@ -83,7 +83,7 @@ func (c *Cache) sweepTier(s *sweep, records int) {
 	// One record can add many elements, so the number of records alone does not keep up with them.
 	hasManyNewElements := !s.lenient && c.spill.Unswept(&t.elements) >= n
 	if due || t.elementsBehind || hasManyNewElements {
-		t.elementsBehind = s.takeTurns(func() (read, removed int) { return c.spill.Sweep(&t.elements, n, c.store.cur.Now, c.store.cur.Hold) })
+		t.elementsBehind = s.takeTurns(func() (read, removed int) { return c.spill.Sweep(&t.elements, n, c.store.cur.Expiry()) })
 	}
 }
 
@@ -91,7 +91,7 @@ func (c *Cache) sweepTier(s *sweep, records int) {
 func (c *Cache) beginTierSweep(s *sweep) {
 	t := &s.tier
 	t.begun = true
-	t.elements.Lenient = s.lenient
+	t.elements.Lenient, t.elements.EventTime = s.lenient, s.eventTime
 	if s.lenient {
 		return
 	}
@@ -137,7 +137,7 @@ func (c *Cache) sweepRows(s *sweep) (read, removed int) {
 	isFullSample := left == 0
 	if isFullSample && c.changes == nil {
 		t.rests = sweepRests
-		t.restUntil = c.store.cur.Now + s.lifetime/lifetimeShare
+		t.restUntil = s.now(c.store.cur) + s.lifetime/lifetimeShare
 	}
 	c.commitEvictions()
 	return read, removed
@@ -235,7 +235,7 @@ func appendPruned(dst []byte, f *entry.Field, value []byte, cur *entry.Cursor) (
 		dst = append(dst, 0, 0, 0, 0)
 		head = 4
 	}
-	dst, err := f.Prune(dst, value, cur.Now, cur.Hold)
+	dst, err := cur.Expiry().Prune(f, dst, value)
 	n := len(dst) - start - head
 	if err != nil || n == 0 {
 		return dst[:start], err

@@ -22,7 +22,7 @@ func (c *Cache) rewrite(groups keygroup.Range, mask uint32) error {
 	}
 	for g := groups.First; g <= groups.Last; g++ {
 		if c.spill.Used() && mask != 0 {
-			c.spill.Expire(g, c.store.cur.Now, c.store.cur.Hold)
+			c.spill.Expire(g, c.store.cur.Expiry())
 			c.store.ptrs = c.store.ptrs[:0]
 			c.trim(evictionPass{})
 		}

@@ -56,9 +56,9 @@ func (op *Operator) Downtimes(further ...Downtime) (union Downtimes) {
 	return union
 }
 
-// HasTTL reports whether a keyed state of the operator has a time to live.
+// HasTTL reports whether a keyed state of the operator has a time to live on the wall clock.
 func (op *Operator) HasTTL() bool {
-	return slices.ContainsFunc(op.States, func(s State) bool { return s.TTL })
+	return slices.ContainsFunc(op.States, func(s State) bool { return s.TTL && !s.EventTime })
 }
 
 // ReadUntil returns the lowest Unkeyed.ReadUntil, or nil if no subtask has one.

@@ -49,7 +49,9 @@ const (
 	// endMarker ends a payload. It takes the place of a chunk's compression byte.
 	endMarker = 0xFF
 
-	flagTTL = 1
+	// flagEventTime occurs only with flagTTL.
+	flagTTL       = 1
+	flagEventTime = 2
 
 	// baseVersion is the format version of files that hold the full state of their key groups,
 	// changesVersion is the version of deltas, and patchesVersion that of deltas that may hold patches.
@@ -99,6 +101,9 @@ func appendSectionHeader(dst []byte, operator string, key *codec.Format, st *Sta
 	flags := byte(0)
 	if st.TTL {
 		flags |= flagTTL
+	}
+	if st.EventTime {
+		flags |= flagEventTime
 	}
 	dst = append(dst, flags)
 	dst = binary.AppendUvarint(dst, uint64(count))
@@ -179,10 +184,11 @@ func (p *parser) header() (h SectionHeader, size int) {
 	h.State.Key = p.format()
 	h.State.Detail = p.string()
 	flags := p.byte()
-	if flags&^flagTTL != 0 {
+	if flags&^(flagTTL|flagEventTime) != 0 || flags == flagEventTime {
 		p.fail(fmt.Sprintf("unknown flags %#x", flags))
 	}
 	h.State.TTL = flags&flagTTL != 0
+	h.State.EventTime = flags&flagEventTime != 0
 	h.Count = p.number()
 	return h, p.number()
 }

@@ -195,6 +195,8 @@ type State struct {
 	Key    codec.Format `json:"key_format,omitzero"`
 	Detail string       `json:"detail,omitempty"`
 	TTL    bool         `json:"ttl,omitempty"`
+	// EventTime is true if the times of the TTL are event times.
+	EventTime bool `json:"ttl_in_event_time,omitempty"`
 	// ItemSize is the size in bytes of each list element or map value, excluding its access time.
 	// Format does not carry this size. It is 0 if the size varies, for other kinds of state, in
 	// section headers and in older snapshots.
@@ -250,6 +252,9 @@ type Unkeyed struct {
 	Expiry *Expiry `json:"expiry,omitempty"`
 	// Downtimes is empty unless the subtask has state with a time to live, and had yet to catch up after a restore.
 	Downtimes Downtimes `json:"downtimes,omitempty"`
+	// ExpiredUntil is the event time at which the state with a time to live in event time was expired. It is nil without
+	// such state, and before the first watermark.
+	ExpiredUntil *int64 `json:"expired_until,omitempty"`
 	// ReadUntil is the time of the wall clock up to which Dedupe had received all that was written to its sources. It is
 	// nil for other operators, and in snapshots of earlier releases.
 	ReadUntil *int64 `json:"read_until,omitempty"`

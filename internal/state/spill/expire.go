@@ -21,8 +21,8 @@ const (
 
 // Sweep is the progress of a TTL sweep. The zero value begins with the first collection.
 type Sweep struct {
-	// Lenient selects the collections whose field has the same value of Lenient.
-	Lenient bool
+	// Lenient and EventTime select the collections whose field has the same values.
+	Lenient, EventTime bool
 	// all selects every collection with a TTL instead.
 	all bool
 	// group is relative to the first key group. id is that of the current or the last collection.
@@ -74,16 +74,16 @@ func (s *Store) SweepFromRandomRow(w *Sweep) {
 }
 
 // Sweep checks about n elements, plus twice as many as were added since its last call, and removes those
-// that have expired at now. It stops at the end of a round, and returns the bytes that it has read and removed. No batch
+// that have expired. It stops at the end of a round, and returns the bytes that it has read and removed. No batch
 // may be bound.
-func (s *Store) Sweep(w *Sweep, n int, now int64, hold entry.Hold) (read, removed int) {
+func (s *Store) Sweep(w *Sweep, n int, at entry.Expiry) (read, removed int) {
 	const most = 1 << 16 // A restore adds many elements at once.
 	extra := min(s.Unswept(w), most)
 	w.paid += extra
 	w.read, w.removed = 0, 0
 	for n += 2 * extra; n > 0; n -= seekCost {
 		if w.in != nil {
-			n -= s.sweepRows(w, n, now, hold)
+			n -= s.sweepRows(w, n, at)
 		} else if !s.nextOwner(w) {
 			w.group, w.id = (w.group+1)%s.Groups.Len(), 0
 			if w.group == 0 {
@@ -94,14 +94,14 @@ func (s *Store) Sweep(w *Sweep, n int, now int64, hold entry.Hold) (read, remove
 	return w.read, w.removed
 }
 
-// Expire removes all elements of a key group that have expired at now. No batch may be bound.
-func (s *Store) Expire(group int, now int64, hold entry.Hold) {
+// Expire removes all elements of a key group that have expired. No batch may be bound.
+func (s *Store) Expire(group int, at entry.Expiry) {
 	// A turn reads its rows twice, so they should still be in the block cache.
 	const turn = 1 << 12
 	w := Sweep{all: true, group: group - s.Groups.First}
 	for s.nextOwner(&w) {
 		for w.in != nil {
-			s.sweepRows(&w, turn, now, hold)
+			s.sweepRows(&w, turn, at)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func (s *Store) nextOwner(w *Sweep) (found bool) {
 		w.owner = bytes.Clone(r.Piece)
 		w.next = nil
 		for _, c := range s.collections {
-			isSwept := c.field.Sweep > 0 && c.field.Lenient == w.Lenient
+			isSwept := c.field.Sweep > 0 && c.field.Lenient == w.Lenient && c.field.EventTime == w.EventTime
 			if uint64(c.index+1) == r.Seq && (isSwept || w.all && c.field.TTL) {
 				w.in = c
 			}
@@ -125,11 +125,11 @@ func (s *Store) nextOwner(w *Sweep) (found bool) {
 }
 
 // sweepRows checks about n elements of the current collection and returns their number.
-func (s *Store) sweepRows(w *Sweep, n int, now int64, hold entry.Hold) (checked int) {
+func (s *Store) sweepRows(w *Sweep, n int, at entry.Expiry) (checked int) {
 	c, from, expired := w.in, w.next, false
 	prune := func(r entry.Row) (changed bool) {
 		var err error
-		s.pruned, err = c.field.Prune(s.pruned[:0], r.Piece, now, hold)
+		s.pruned, err = at.Prune(c.field, s.pruned[:0], r.Piece)
 		s.Host.Check(err)
 		return len(s.pruned) != len(r.Piece)
 	}

@@ -219,6 +219,9 @@ func storedType(s savepoint.State, describe func(codec.Format) string) string {
 	if s.TTL {
 		text += ", with TTL"
 	}
+	if s.TTLInEventTime {
+		text += " in event time"
+	}
 	return text
 }
 
