@@ -75,7 +75,7 @@ func firstKey[K, V any](all iter.Seq2[K, V]) (k K) {
 	return k
 }
 
-// stateUses run without a TTL, with a TTL that never ends, and with a TTL of half the input.
+// stateUses run without a TTL, with a TTL that never ends, and with a TTL of half the input on each clock.
 var stateUses = []struct {
 	name string
 	use  func(u *user, e event) error
@@ -150,6 +150,9 @@ func stateCases() (cases []growthCase) {
 			growthCase{c.name, spilled, in(random, live), process(c.use)},
 			growthCase{c.name + " with a TTL", spilled, in(live), process(c.use, state.TTL(forever))})
 		cases = append(cases, growthCase{c.name + " with expiry", heapOnly, in(clocked), func(in input) output { return process(c.use, state.TTL(in.half))(in) }})
+		cases = append(cases, growthCase{c.name + " with expiry in event time", spilled, in(live), func(in input) output {
+			return process(c.use, state.TTL(in.half, state.InEventTime))(in)
+		}})
 	}
 	return append(cases,
 		// With a TTL, Len is documented as linear.

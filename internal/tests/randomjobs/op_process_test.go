@@ -59,10 +59,12 @@ func holding(wait int64, build func(site) records) operator {
 }
 
 func drawProcess(r *rand.Rand) operator {
-	wait := pick[int64](r, 0, 3, 50)
-	return holding(wait, func(s site) records {
-		return s.divertLate(stream.Process(byKey(s.in[0]), s.id, newHolder(wait)))
-	})
+	hold := func(wait int64) operator {
+		return holding(wait, func(s site) records {
+			return s.divertLate(stream.Process(byKey(s.in[0]), s.id, newHolder(wait)))
+		})
+	}
+	return pick(r, hold(0), hold(3), hold(50), recalling(8), recalling(60))
 }
 
 func drawCoProcess(r *rand.Rand) operator {
