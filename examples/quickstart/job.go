@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -49,22 +48,6 @@ func (j *job) define(f *flag.FlagSet) {
 	f.StringVar(&j.results, "results", "latency", "topic to write results to")
 	f.StringVar(&j.late, "late", "late-clicks", "topic for clicks that arrive after all their windows have closed")
 	f.StringVar(&j.errorFile, "error-file", "", "fail at the marked click unless this file exists, and create the file; empty means never fail")
-}
-
-// dedupe emits only the first record of each request.
-type dedupe struct{ seen state.Value[bool] }
-
-func (t timing) newDedupe(r *state.Registry) *dedupe {
-	return &dedupe{seen: state.ValueIn[bool](r, "seen", state.TTL(t.dedupeTTL))}
-}
-
-func (d *dedupe) Process(ctx *stream.Ctx[string, click], c click) error {
-	dup, err := d.seen.Get()
-	if err != nil || dup {
-		return err
-	}
-	ctx.Emit(c)
-	return d.seen.Set(true)
 }
 
 // errMarked is the error that the quickstart injects.
@@ -113,7 +96,7 @@ func (j *job) buildWith(s *stream.Job, t timing) {
 		kafka.Source(j.clicks, codec.JSON[click](), servers),
 		watermark.Bounded(t.disorder, click.EventTime))
 	checked := stream.TryMap(clicks, j.failOnce, stream.ID("check"))
-	unique := stream.Process(stream.KeyBy(checked, click.RequestID), "dedupe", t.newDedupe)
+	unique := stream.Dedupe(stream.KeyBy(checked, click.RequestID), "dedupe", t.dedupeTTL)
 
 	tooLate := stream.NewTag[click]("late")
 	latency := stream.Aggregate(stream.KeyBy(unique, click.PageName), "latency",
