@@ -141,6 +141,7 @@ func aggregatePlaces[T record]() map[string]place {
 	encoded := agg.ReduceEncoded(first[T], codecOf[T]())
 	return map[string]place{
 		"agg.Reduce":              converts(3, aggregates(agg.Reduce(first[T]), one)),
+		"agg.ReduceOf":            converts(3, aggregates(agg.ReduceOf(func(v T) T { return v }, first[T]), one)),
 		"agg.ReduceEncoded":       converts(3, aggregates(encoded, one)),
 		"wrapped aggregator":      converts(3, aggregates[T, []byte](wrapper[T]{encoded}, one)),
 		"agg.TopN":                converts(3, aggregates(agg.TopN(2, score[T], codecOf[T]()), all)),

@@ -118,7 +118,7 @@ func TestCostIsLinearInOneKey(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
-	for _, c := range slices.Concat(stateCases(), timerCases(), windowCases(), joinCases(), patternCases(), otherCases()) {
+	for _, c := range slices.Concat(stateCases(), timerCases(), windowCases(), joinCases(), patternCases(), reduceOfCases(), otherCases()) {
 		for i, o := range c.orders {
 			t.Run(fmt.Sprintf("%s/%s/heap", c.name, o), func(t *testing.T) { expectLinear(t, onHeap, c.build, o) })
 			if i == 0 && c.lsm != heapOnly {

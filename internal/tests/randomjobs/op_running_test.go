@@ -67,11 +67,14 @@ func (v record) number() int64 {
 // drawRunning sums the ids of each key. The difference between two successive sums is the id of the record between
 // them.
 func drawRunning(r *rand.Rand) operator {
-	form := pick(r, "Reduce", "RunningAggregate")
+	form := pick(r, "Reduce", "RunningAggregate", "ReduceOf")
 	opts := pick(r, nil, []stream.Option{stream.TimeToLive(24 * time.Hour)})
 	return operator{
 		about: fmt.Sprint(form, ", time to live ", opts != nil),
 		build: func(s site) records {
+			if form == "ReduceOf" {
+				return runningBigSum(s, opts)
+			}
 			if form == "RunningAggregate" {
 				anyInput := append([]stream.Option{stream.Intended()}, opts...) // The input can have results that repeat.
 				return stream.RunningAggregate(byKey(s.in[0]), s.id, agg.Sum(record.id), numberResult, anyInput...)

@@ -26,7 +26,7 @@ type windows struct {
 }
 
 func drawWindows(r *rand.Rand) operator {
-	form := pick(r, "Aggregate", "commutative", "commutative", "AggregateAll", "Apply", "ApplySeq", "ApplyAll")
+	form := pick(r, "Aggregate", "commutative", "commutative", "AggregateAll", "Apply", "ApplySeq", "ApplyAll", "ReduceOf")
 	return drawWindowsOf(r, form)
 }
 
@@ -110,6 +110,8 @@ func (w windows) buildWith(s site, opts []stream.Option) records {
 	case "AggregateAll":
 		f := func(span window.Span, ids []int64) record { return windowResult(0, span, ids) }
 		return stream.AggregateAll(s.in[0], s.id, w.Assigner, idList{commutative: true}, f, opts...)
+	case "ReduceOf":
+		return w.reduceIDs(s, opts)
 	case "ProcessWindow":
 		return stream.ProcessWindow(byKey(s.in[0]), s.id, w.Assigner, idList{commutative: true}, w.newNumberer, opts...)
 	case "AllRecords":
