@@ -12,9 +12,12 @@ import (
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
-// maxEntryBytes is the size at which a batch ends before it is full, and the largest size of a
-// record. Together they stay within the limit that the log sets for an entry.
-const maxEntryBytes = math.MaxInt32 / 4
+// A batch ends at fullEntryBytes before it has all its records, because the writer and the committer hold it in
+// memory several times. With a last record of maxRecordBytes, it stays within the limit that the log sets for an entry.
+const (
+	fullEntryBytes = 4 << 20
+	maxRecordBytes = math.MaxInt32 / 4
+)
 
 // entryWriter appends entries to the log.
 type entryWriter struct {
@@ -63,8 +66,8 @@ type logWriter[T any] struct {
 func (w *logWriter[T]) Write(vals []T, times []int64) error {
 	for i, v := range vals {
 		entry, err := badrecord.Append(w.records, w.beginRecord(), v)
-		if size := len(entry) - len(w.entry) - recordHeaderBytes; err == nil && size > maxEntryBytes {
-			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, maxEntryBytes)
+		if size := len(entry) - len(w.entry) - recordHeaderBytes; err == nil && size > maxRecordBytes {
+			err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", size, maxRecordBytes)
 		}
 		if err != nil {
 			if err := w.reject(v, times[i], err); err != nil {
@@ -74,7 +77,7 @@ func (w *logWriter[T]) Write(vals []T, times []int64) error {
 		}
 		putRecordHeader(entry[len(w.entry):], times[i])
 		w.entry, w.count = entry, w.count+1
-		if w.count < w.function.batchSize && len(entry) < maxEntryBytes {
+		if w.count < w.function.batchSize && len(entry) < fullEntryBytes {
 			continue
 		}
 		if err := w.seal(); err != nil {

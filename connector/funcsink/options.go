@@ -39,7 +39,8 @@ func (c *config) require(ok bool, format string, args ...any) {
 }
 
 // BatchSize sets the largest number of records in a batch. The default is 500. A checkpoint and the
-// end of the input also end a batch.
+// end of the input also end a batch. With [WriteAhead], so does the record with which its encoding
+// reaches 4 MiB.
 func BatchSize(n int) Option {
 	return func(c *config) {
 		c.batchSize = n

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/codec"
@@ -35,6 +36,25 @@ func TestRestartRepeatsBatchesAndKeysWithAnotherBatchSize(t *testing.T) {
 	want(t, "batches", second.batches, [][]int{{1, 2, 3}, {1, 2}, {5, 7}})
 	want(t, "keys", second.keys, first.keys)
 	want(t, "published records", c.Counter(publishedCounter), 4)
+}
+
+func TestLargeRecordsEndABatchOfTheLog(t *testing.T) {
+	var lengths []int
+	sink := WriteAhead(codec.String(), func(_ context.Context, batch []string) error {
+		lengths = append(lengths, len(batch))
+		return nil
+	})
+	c := &connectortest.Context{}
+	w, err := sink.NewWriter(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	half, whole := strings.Repeat("x", 2<<20), strings.Repeat("x", 5<<20)
+	records := []string{"small", half, half, whole, "small", "small"}
+	want(t, "error", errors.Join(w.Write(records, make([]int64, len(records))), w.Flush(t.Context())), nil)
+	committables, err := w.PreCommit(1)
+	want(t, "error", errors.Join(err, w.Close(), commit(c, sink, committables)), nil)
+	want(t, "lengths of the batches", lengths, []int{3, 1, 2})
 }
 
 // pickyCodec cannot encode even numbers.
