@@ -11,12 +11,15 @@ import (
 
 // Emitter collects an operator's records into batches and passes them to its receivers.
 type Emitter struct {
-	_     Padding
-	rows  Rows
-	limit int
-	to    []*Receiver
-	out   *atomic.Int64
-	err   error
+	_    Padding
+	rows Rows
+	// At the length due, rows is passed on if it has limit records or if they are large.
+	due, limit int
+	to         []*Receiver
+	out        *atomic.Int64
+	err        error
+
+	size ResultSize
 
 	// passed is the batch of Pass.
 	passed Rows
@@ -34,7 +37,9 @@ type Emitter struct {
 // NewEmitter returns an emitter without receivers. Its batch grows on demand.
 func NewEmitter(records *erased.Type) *Emitter {
 	spare := batchShape{records: records.Reflect, ofEmitter: true}.pool()
-	return &Emitter{limit: BatchLimit(records), rows: Rows{Layout: &Layout{Records: records}}, spare: spare}
+	return &Emitter{
+		rows: Rows{Layout: &Layout{Records: records}}, limit: BatchLimit(records), size: NewResultSize(records), spare: spare,
+	}
 }
 
 // Records returns the type of the records.
@@ -56,7 +61,7 @@ func (e *Emitter) CountInto(n *atomic.Int64) { e.out = n }
 // Connected reports whether the emitter has a receiver. e may be nil.
 func (e *Emitter) Connected() bool { return e != nil && len(e.to) > 0 }
 
-// Emit appends a copy of *v, and passes the batch on if it is full. A receiver's error is kept for
+// Emit appends a copy of *v, and passes the batch on if it is full or large. A receiver's error is kept for
 // Flush and Err.
 func (e *Emitter) Emit(v erased.Ref, time int64) {
 	if e.rows.Vals.Cap == 0 {
@@ -64,8 +69,8 @@ func (e *Emitter) Emit(v erased.Ref, time int64) {
 	}
 	e.Records().Append(&e.rows.Vals, v)
 	e.rows.Times = append(e.rows.Times, time)
-	if len(e.rows.Times) >= e.limit {
-		e.pass()
+	if len(e.rows.Times) >= e.due {
+		e.passIfFull()
 	}
 }
 
@@ -102,8 +107,8 @@ func (o *Out[T]) Emit(v T, time int64) {
 	vals := (*[]T)(unsafe.Pointer(&o.rows.Vals))
 	*vals = append(*vals, v)
 	o.rows.Times = append(o.rows.Times, time)
-	if len(*vals) >= o.limit {
-		(*Emitter)(o).pass()
+	if len(*vals) >= o.due {
+		(*Emitter)(o).passIfFull()
 	}
 }
 
@@ -114,8 +119,8 @@ func EmitAt[T any](e *Emitter, time *int64) func(T) {
 	return func(v T) {
 		*vals = append(*vals, v)
 		e.rows.Times = append(e.rows.Times, *time)
-		if len(*vals) >= e.limit {
-			e.pass()
+		if len(*vals) >= e.due {
+			e.passIfFull()
 		}
 	}
 }
@@ -148,10 +153,20 @@ func (e *Emitter) Pass(vals erased.Slice, times []int64, origin Origin) error {
 	return e.err
 }
 
+func (e *Emitter) passIfFull() {
+	if e.rows.Vals.Len >= e.limit || e.size.IsLarge(e.rows.Vals) {
+		e.pass()
+	} else {
+		e.due = min(e.size.Due(), e.limit)
+	}
+}
+
 func (e *Emitter) pass() {
 	e.deliver(&e.rows)
 	e.origin.passed += e.rows.Vals.Len
 	e.rows.empty()
+	e.size.Reset()
+	e.due = min(e.size.Due(), e.limit)
 }
 
 func (e *Emitter) deliver(b *Rows) {

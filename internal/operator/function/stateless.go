@@ -11,33 +11,15 @@ import (
 //
 //go:noinline
 func Map[A, B any](f func(A) B) operator.Stateless {
-	return operator.Stateless{Out: erased.Of[B](), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
-		var results []B
-		return func(b *stage.Rows) error {
-			in := stage.Vals[A](b)
-			if cap(results) < len(in) {
-				results = make([]B, len(in))
-			}
-			out := results[:len(in)]
-			if o.Context.Diverts() {
-				return o.EachRecord(b, func(i int) error {
-					out[0] = f(in[i])
-					o.Main.Emit(erased.RefTo(&out[0]), b.Times[i])
-					return nil
-				})
-			}
-			o.CountIn(len(in))
-			f := f
-			current := &o.Context.Current
-			o.EnterUserCode()
-			for i := range in {
-				current.Index = i
-				out[i] = f(in[i])
-			}
-			o.LeaveUserCode()
-			return o.Main.Pass(erased.SliceOf(out), b.Times, b.Origin)
+	return mapper(func(b *stage.Rows, from, to int, results *erased.Slice, current *int) {
+		in, f := stage.Vals[A](b)[from:to], f
+		out := erased.Values[B](*results)[results.Len : results.Len+len(in)]
+		for i := range in {
+			*current = from + i
+			out[i] = f(in[i])
 		}
-	}}
+		results.Len += len(in)
+	}).operator(erased.Of[B]())
 }
 
 // TryMap returns the operator of stream.TryMap.
