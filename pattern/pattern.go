@@ -52,7 +52,8 @@ func (p Pattern[T]) NotFollowedBy(name string, is func(T) bool) Pattern[T] {
 
 // Where adds a condition to the last step that also sees the records captured so far, without v. A
 // record must satisfy all conditions of the step. Where is called only for records that satisfy the
-// step's own condition, once or more for each partial match.
+// step's own condition. It may be called several times for one partial match, or only once for all
+// that agree in what it reads.
 func (p Pattern[T]) Where(is func(v T, earlier Captures[T]) bool) Pattern[T] {
 	return Pattern[T](matcher.Builder(p).Where(is, is == nil))
 }

@@ -16,7 +16,7 @@ import (
 
 // resumeGolden checks the savepoints of a pattern, which were taken between two inputs of the key 7.
 func resumeGolden(t *testing.T, name string, p pattern.Pattern[event], before, after string) {
-	goldenjob.Resume(t, "testdata/golden/v3-"+name, func(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
+	goldenjob.Resume(t, "testdata/golden/"+name, func(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 		var items []jobtest.Item[event]
 		for i, kind := range before + after {
 			id := i + 1
@@ -32,19 +32,19 @@ func resumeGolden(t *testing.T, name string, p pattern.Pattern[event], before, a
 
 func TestGoldenMarksResume(t *testing.T) {
 	p := pattern.Begin("a", isA).Next("b", isB).AtLeast(0).Greedy().Until(isX).FollowedBy("c", isC)
-	resumeGolden(t, "marks", p, "acaxa", "bc")
+	resumeGolden(t, "v3-marks", p, "acaxa", "bc")
 }
 
 // At the savepoint, several groups of one phase are sorted by last record.
 func TestGoldenLimitsOfStepsResume(t *testing.T) {
 	p := pattern.Begin("a", isA).FollowedByAny("b", isB).StepWithin(40*time.Millisecond).
 		FollowedBy("c", isC).StepWithin(30 * time.Millisecond)
-	resumeGolden(t, "limits", p, "abcaa"+strings.Repeat("b", 25), strings.Repeat("x", 20)+"c")
+	resumeGolden(t, "v3-limits", p, "abcaa"+strings.Repeat("b", 25), strings.Repeat("x", 20)+"c")
 }
 
 // The savepoint has partial matches in the first copy of each sequence, and in their loops.
 func TestGoldenSequencesResume(t *testing.T) {
 	inner := pattern.Begin("a", isA).FollowedBySequence(pattern.Begin("b", isB)).OneOrMore().Consecutive()
 	p := pattern.BeginSequence(inner).AtLeast(2).Until(isX).Next("c", isC)
-	resumeGolden(t, "sequences", p, "ababcxabbbabbbbabb", "bcabcxabc")
+	resumeGolden(t, "v3-sequences", p, "ababcxabbbabbbbabb", "bcabcxabc")
 }

@@ -35,6 +35,11 @@ func (t *table[K, V]) lookup(k K) (V, bool) {
 	return v, found
 }
 
+func (t *table[K, V]) has(k K) bool {
+	_, found := t.lookup(k)
+	return found
+}
+
 func (t *table[K, V]) get(k K) V {
 	v, found := t.lookup(k)
 	if !found {
@@ -100,6 +105,7 @@ func (h *host) test(condition any, earlier matcher.Chain) bool {
 }
 
 func (h *host) Capture(id matcher.CaptureID) matcher.Capture        { return h.captures.get(id) }
+func (h *host) HasCapture(id matcher.CaptureID) bool                { return h.captures.has(id) }
 func (h *host) SetCapture(id matcher.CaptureID, c matcher.Capture)  { h.captures.put(id, c) }
 func (h *host) RemoveCapture(id matcher.CaptureID)                  { h.captures.remove(id) }
 func (h *host) Run(id matcher.RunID) matcher.RunEntry               { return h.runs.get(id) }
@@ -118,6 +124,8 @@ func (h *host) KeepRecord(id matcher.RecordID, uses int32) {
 	h.records.put(id, h.current)
 	h.uses.put(id, uses)
 }
+
+func (h *host) UseRecord(id matcher.RecordID) { h.uses.put(id, h.uses.get(id)+1) }
 
 func (h *host) ReleaseRecord(id matcher.RecordID) {
 	h.uses.put(id, h.uses.get(id)-1)

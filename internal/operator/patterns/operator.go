@@ -74,6 +74,7 @@ func (o *matchOp) Open(c *stage.Context) error {
 	o.timedOut = o.Sides[s.timeoutTag]
 	o.shed = o.Sides[s.shedTag]
 	o.matcher = matcher.NewMatcher(s.program, o, o.timedOut.Connected())
+	o.matcher.Limit = s.limit
 	err := o.Keyed.Open(c)
 	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched", "stream.LateTo")
 	o.expired = o.DeferredTally(health.TimedOut)
@@ -214,7 +215,7 @@ func (o *matchOp) accept(v erased.Ref, encoded []byte, id matcher.RecordID) {
 	m.Accept(id)
 	o.encoded, o.isAccepting = nil, false
 	o.Context.Current.Stored = stage.Stored{}
-	if partial, held := m.Len(); partial+held > o.spec.limit && o.err == nil {
+	if m.IsOverLimit() && o.err == nil {
 		o.check(o.spec.overLimit(o.Context, m, o.CurrentKey(), id.Time, func(c matcher.Chain) { o.emitSide(o.shed, c) }))
 	}
 }

@@ -28,7 +28,7 @@ func TestShedTo(t *testing.T) {
 	}{
 		{aThenB, 2, "axaa", []string{"a1 @4", "a3 @4", "a4 @4"}},
 		{heldMatch, 2, "aaba", []string{"a1 @4", "a2 b3 @4", "a4 @4"}},
-		{guessed, 4800, strings.Repeat("a", 100), []string{run(1, 100) + " @100"}},
+		{guessed, 666, strings.Repeat("a", 100), []string{run(1, 100) + " @100"}},
 		{guessed.SkipPastLast(), 99, strings.Repeat("a", 100), []string{run(1, 100) + " @100"}},
 	} {
 		h := &patterntest.Harness{T: t, Harness: streamtest.New(t, func(in stream.Stream[event]) stream.Stream[string] {

@@ -143,6 +143,13 @@ func (s *matchState) Capture(id matcher.CaptureID) matcher.Capture {
 	return s.capture
 }
 
+// HasCapture implements matcher.Host.
+func (s *matchState) HasCapture(id matcher.CaptureID) bool {
+	found, err := s.captures.Lookup(id, erased.RefTo(&s.capture))
+	s.check(err)
+	return found
+}
+
 // SetCapture implements matcher.Host.
 func (s *matchState) SetCapture(id matcher.CaptureID, c matcher.Capture) {
 	s.capture = c
@@ -189,6 +196,12 @@ func (s *matchState) RemoveMember(at matcher.Slot) { s.check(s.members.Remove(at
 func (s *matchState) setUses(id matcher.RecordID, n int32) {
 	s.useCount = n
 	s.check(s.uses.Store(id, erased.RefTo(&s.useCount)))
+}
+
+// UseRecord implements matcher.Host.
+func (s *matchState) UseRecord(id matcher.RecordID) {
+	s.require(s.uses.Lookup(id, erased.RefTo(&s.useCount)))
+	s.setUses(id, s.useCount+1)
 }
 
 // removeUse counts that a use of a record is gone, and reports whether any remain.

@@ -268,9 +268,6 @@ func (s *Step) hasUntil() bool { return s.Until != nil || s.UntilWhere != nil }
 // canStop reports whether a sequence around the step has Until or UntilWhere.
 func (s *Step) canStop() bool { return len(s.stops)+len(s.stopsWhere) > 0 }
 
-// isCopied reports whether the step is in a repeated sequence.
-func (s *Step) isCopied() bool { return s.copies&(s.copies-1) != 0 }
-
 // reserves reports whether the step is greedy and has a choice of how many records to capture.
 func (s *Step) reserves() bool { return s.Greedy && s.Min < s.Max }
 

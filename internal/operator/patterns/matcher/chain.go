@@ -50,6 +50,7 @@ func (c Chain) expand(n node, yield func(RecordID, Capture) bool) bool {
 		if id = c.Host().Run(n.runAt(id)).Previous; id == n.Previous.Record() {
 			return true
 		}
+		n.Step = c.matcher.program.stepBefore(n.Step, 1)
 	}
 	return false
 }
@@ -65,7 +66,7 @@ func (c Chain) Backward() iter.Seq2[RecordID, Capture] {
 	}
 }
 
-// nodesOf is nodes for all copies of one step.
+// nodesOf is nodes for all copies of one step. A span in a sequence also has the records of other steps.
 func (c Chain) nodesOf(step int) iter.Seq[node] {
 	s := &c.matcher.program.Steps[step]
 	return func(yield func(node) bool) {
@@ -73,7 +74,11 @@ func (c Chain) nodesOf(step int) iter.Seq[node] {
 			if int(n.Step) < s.floor {
 				return
 			}
-			if s.copies&(1<<n.Step) != 0 && !yield(n) {
+			steps := uint64(1) << n.Step
+			if n.id.isSpan() {
+				steps = c.matcher.program.loops[n.Step].steps
+			}
+			if s.copies&steps != 0 && !yield(n) {
 				return
 			}
 		}
@@ -82,9 +87,15 @@ func (c Chain) nodesOf(step int) iter.Seq[node] {
 
 // Records iterates over the records of a step from the newest to the oldest.
 func (c Chain) Records(step int) iter.Seq[RecordID] {
+	c.noteRead(step, false)
+	return c.records(step)
+}
+
+func (c Chain) records(step int) iter.Seq[RecordID] {
+	copies := c.matcher.program.Steps[step].copies
 	return func(yield func(RecordID) bool) {
 		for n := range c.nodesOf(step) {
-			if !c.expand(n, func(id RecordID, _ Capture) bool { return yield(id) }) {
+			if !c.expand(n, func(id RecordID, by Capture) bool { return copies&(1<<by.Step) == 0 || yield(id) }) {
 				return
 			}
 		}
@@ -93,6 +104,8 @@ func (c Chain) Records(step int) iter.Seq[RecordID] {
 
 // First returns the oldest record of a step.
 func (c Chain) First(step int) (first RecordID, ok bool) {
+	// No span has the first record of a step, so the length of a span makes no difference.
+	c.matcher.reads |= readsStart
 	for n := range c.nodesOf(step) {
 		first, ok = n.id.Record(), true
 	}
@@ -101,18 +114,33 @@ func (c Chain) First(step int) (first RecordID, ok bool) {
 
 // Last returns the newest record of a step.
 func (c Chain) Last(step int) (last RecordID, ok bool) {
+	c.noteRead(step, true)
+	copies := c.matcher.program.Steps[step].copies
 	for n := range c.nodesOf(step) {
-		return n.id.Record(), true
+		if copies&(1<<n.Step) != 0 {
+			return n.id.Record(), true
+		}
+		return c.lastInSpan(step)
+	}
+	return last, false
+}
+
+// lastInSpan is Last for a step of a sequence that another step has followed in the same span.
+func (c Chain) lastInSpan(step int) (last RecordID, ok bool) {
+	for id := range c.records(step) {
+		return id, true
 	}
 	return last, false
 }
 
 // Count returns the number of records of a step.
 func (c Chain) Count(step int) int {
+	c.noteRead(step, false)
+	program := c.matcher.program
 	var count int32
 	for n := range c.nodesOf(step) {
 		if n.id.isSpan() {
-			count += n.Position - c.matcher.nodeBefore(n).Position
+			count += program.countIn(program.Steps[step].copies, n.Step, n.Position-c.matcher.nodeBefore(n).Position)
 		} else {
 			count++
 		}

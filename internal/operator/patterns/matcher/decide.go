@@ -15,6 +15,31 @@ type effect struct {
 	survives bool
 	// completes is true if the partial match is a match, because the record has passed the NotNext steps.
 	completes bool
+	// span applies to the capture by the next step of the loop.
+	span spanUse
+	// carries holds the steps whose extensions carry shorter repetitions; see carry.go.
+	carries uint64
+	// beginsCarry is true if the partial match itself ends with the span of those repetitions.
+	beginsCarry bool
+}
+
+// changes reports whether e does anything to a partial match that waits for these steps.
+func (e effect) changes(waiting uint64) bool {
+	return e.captures != 0 || e.completes || !e.survives || e.waiting != waiting
+}
+
+// leavesNothing reports whether e ends a partial match without an extension or a match.
+func (e effect) leavesNothing() bool {
+	return e.captures == 0 && !e.completes && (!e.survives || e.waiting == 0)
+}
+
+// decideForAll is decide for all partial matches in the phase of p. decided is false if the effect depends on their
+// captures.
+func (m *Matcher) decideForAll(p *Partial) (e effect, decided bool) {
+	e = m.decide(p, Chain{})
+	decided = !m.undecided
+	m.undecided = false
+	return e, decided
 }
 
 // decide evaluates the conditions for a partial match, and changes nothing but p. If earlier is the zero

@@ -5,12 +5,14 @@
 // Program to the Progress of a key, record by record in event-time order. Compile unrolls the
 // sequences of steps (unroll.go), which the documentation of Flink calls groups.
 //
-// A key with few partial matches keeps them in a list, and each record passes over the list. Three
+// A key with few partial matches keeps them in a list, and each record passes over the list. Four
 // mechanisms bound the work for a key with many, and none of them changes a result:
 //
 //   - Groups (groups.go, queue.go) hold the partial matches that wait for the same steps. A record is
 //     offered to a group once, and the members are read only if the record concerns each separately.
 //   - Runs (runs.go) store the records of a repetition once for all partial matches.
+//   - Folding (fold.go, unfold.go, carry.go) lets the longest repetition stand for the shorter ones, until a record
+//     treats them differently.
 //   - Pruning (prune.go) removes the partial matches that the skip strategy is certain to discard.
 //
 // # Invariants

@@ -115,7 +115,7 @@ func (m *Matcher) Expire(now int64) (timedOut int64) {
 	}
 	listed := len(m.Partials)
 	for _, p := range due {
-		if m.expire(p, m.overdue(p, now)) {
+		if m.expire(p, now) {
 			timedOut++
 		}
 	}
@@ -152,7 +152,7 @@ func (m *Matcher) listDue(g *Group, now int64) {
 	if g.Running {
 		// A slow repetition can outlast the limit of the next step after each record, which must not cost time for
 		// each member. The members stay together unless the repetition ends or they are complete.
-		if passed := m.overdueSteps(m.firstDue(g), now); passed&(1<<g.Step|endBit) == 0 {
+		if passed := m.overdueSteps(m.firstDue(g), now); passed&(m.program.loops[g.Step].onward|endBit) == 0 {
 			g.Waiting &^= passed
 		}
 	}
@@ -161,17 +161,24 @@ func (m *Matcher) listDue(g *Group, now int64) {
 	}
 }
 
-// expire makes a partial match stop waiting for some steps, and appends it to m.Partials if others are left. It
-// reports whether the partial match has ended without a match.
-func (m *Matcher) expire(p Partial, passed uint64) (failed bool) {
+// expire makes a partial match stop waiting for its overdue steps, and appends it to m.Partials if others are left.
+// It reports whether the partial match has ended without a match.
+func (m *Matcher) expire(p Partial, now int64) (failed bool) {
 	after := &m.program.after[p.Step]
-	steps := p.Waiting &^ after.marks
+	passed := m.overdue(p, now)
+	steps := p.Waiting &^ (after.marks | m.flagsOf(&p))
 	complete := passed&endBit != 0 && after.endsByTimeout && !m.checksNext(&p) && m.isWithin(p)
 	remains := steps&^passed != 0
 	// A match that could still have grown is also a partial match that times out.
 	onlyCompletes := complete && steps == endBit
 	if m.timeouts && !remains && !onlyCompletes {
 		m.host.TimedOut(m.chain(p.Last))
+		if p.Waiting&m.program.carry != 0 {
+			m.timeOutVariants(&p)
+		}
+	}
+	if m.foldOf(&p) != 0 && !remains {
+		m.keepShorter(&p, now)
 	}
 	references := int64(-1)
 	if complete {

@@ -5,13 +5,20 @@ import "slices"
 // maxIdleBuffer is the largest capacity of a list that a matcher keeps while the list is short.
 const maxIdleBuffer = 1 << 14
 
+// fewGroups bounds the running groups of a step whose conditions can give each partial match another last record.
+const fewGroups = 32
+
 // phaseOf returns the phase of the group to which a partial match belongs.
 func (m *Matcher) phaseOf(p *Partial) Phase {
-	s := &m.program.Steps[p.Step]
+	l := &m.program.loops[p.Step]
 	phase := Phase{Waiting: p.Waiting, Step: p.Step, Ended: p.Ended, Adjacent: m.checksNext(p)}
-	// Under these conditions, all partial matches that wait for the step have the same last record.
-	if own := uint64(1) << p.Step; p.Last.isSpan() && p.Waiting&own != 0 && int(p.Count) >= s.Min &&
-		!s.readsCaptures() && (s.Inner != FollowedByAny || m.prunes.combinations&own != 0) {
+	if !p.Last.isSpan() || p.Waiting&l.onward == 0 || int(p.Count) < m.program.Steps[p.Step].Min {
+		return phase
+	}
+	// Under these conditions, the partial matches that wait for the step have few different last records.
+	takesEach := m.program.linkInLoop(int(p.Step)) != FollowedByAny || m.prunes.combinations&l.onward != 0
+	mayDiverge := m.program.Steps[l.next].readsCaptures()
+	if takesEach && (!mayDiverge || len(m.Groups) < fewGroups) {
 		phase.Running, phase.Tail = true, p.Last.Record()
 	}
 	return phase
@@ -43,33 +50,73 @@ func (m *Matcher) offerToGroups() {
 // advanceGroup applies the current record to a group without reading its members. It returns false,
 // and changes nothing, if that is impossible.
 func (m *Matcher) advanceGroup(g *Group) bool {
-	p, step := g.partial(Member{}), int(g.Step)
-	own, after := uint64(1)<<step, &m.program.after[step]
-	e := m.decide(&p, Chain{})
-	undecided := m.undecided
-	m.undecided = false
+	p, l := g.partial(Member{}), &m.program.loops[g.Step]
+	fold, flags := m.foldOf(&p), m.flagsOf(&p)
+	p.Waiting &^= flags
+	e, decided := m.decideForGroup(g, &p)
 	switch {
-	case undecided || e.completes || !e.survives:
+	case !decided || e.completes || !e.survives || fold != 0 && m.concernsShorter(g.Step):
 		return false
-	case e.captures == 0 && e.waiting != 0 && (!g.Running || e.waiting&own != 0):
-		changesPhase := e.waiting != g.Waiting || g.Adjacent || p.Ended != g.Ended
+	case e.captures == 0 && e.waiting != 0 && (!g.Running || e.waiting&l.onward != 0):
+		changesPhase := e.waiting|flags != g.Waiting || g.Adjacent || p.Ended != g.Ended
 		if changesPhase && m.sortsByLast(&g.Phase) {
 			return false // Such groups are never merged, so the members must join those of the new phase.
 		}
-		g.Waiting = e.waiting
+		g.Waiting = e.waiting | flags
 		g.Adjacent = false
 		g.Ended = p.Ended
 		return true
-	case e.captures == own && e.waiting == 0 && g.Running && !after.endsAtOnce() &&
-		int(g.Count)+1 < m.program.Steps[step].Max && m.link(step, g.Tail, g.Count):
-		g.Waiting, g.Adjacent = own|after.steps, after.notNext != 0
-		g.Tail = m.record
-		g.Count = g.Count + 1
-		g.NextNumber = m.numbers
-		m.numbers += int32(g.Len)
-		return true
+	case !g.Running || e.captures != l.onward:
+		return false
+	case fold != 0:
+		p.Last.Time, p.Count = g.Tail.Time, g.Count
+		return m.canFold(&p, e) && m.extendGroup(g)
 	}
-	return false
+	return e.waiting == 0 && m.extendGroup(g)
+}
+
+// decideForGroup is decideForAll for the phase p of a group. Conditions that see the captures are evaluated for the
+// first member, and decide for all if they read nothing, or only the record with which a running group ends.
+func (m *Matcher) decideForGroup(g *Group, p *Partial) (e effect, decided bool) {
+	phase := *p
+	if e, decided = m.decideForAll(p); decided {
+		return e, true
+	}
+	*p = phase
+	last := m.host.Member(g.slot(0)).Last
+	earlier := m.chain(last)
+	if g.Running {
+		s := shorter{Partial{Last: CaptureID{g.Tail.Time, int32(g.Tail.Index), unstoredNumber}}, m.host.Capture(last)}
+		s.span.Position += m.recordsBehind(g, last)
+		s.span.Step = int32(g.Step)
+		earlier = m.chainOfShorter(s)
+	}
+	m.reads = 0
+	e = m.decide(p, earlier)
+	return e, m.reads&readsStart == 0
+}
+
+// extendGroup lets the next step of its loop capture the current record for all members of a running group. It returns
+// false, and changes nothing, if that is impossible.
+func (m *Matcher) extendGroup(g *Group) bool {
+	l := &m.program.loops[g.Step]
+	after := &m.program.after[l.next]
+	limit, waiting := m.program.Steps[g.Step].Max, after.steps|l.onward
+	if l.isSequence() {
+		limit, waiting = Unbounded, after.steps
+	}
+	if after.endsAtOnce() || int(g.Count)+1 >= limit || !m.link(int(g.Step), g.Tail, g.Count) {
+		return false
+	}
+	g.Waiting = waiting | g.Waiting&(l.fold|m.program.carry)
+	g.Step = int16(l.next)
+	g.Adjacent = after.notNext != 0
+	g.Ended = false
+	g.Tail = m.record
+	g.Count = g.Count + 1
+	g.NextNumber = m.numbers
+	m.numbers += int32(g.Len)
+	return true
 }
 
 // list appends a former member of a group to m.Partials. The caller then calls sortPartials.

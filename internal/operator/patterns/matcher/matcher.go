@@ -1,6 +1,9 @@
 package matcher
 
-import "math/bits"
+import (
+	"math"
+	"math/bits"
+)
 
 // Host connects a Matcher to the records and the storage of the current key. A host that fails keeps
 // its error and returns zero values from then on, with which the matcher's loops still end.
@@ -13,6 +16,7 @@ type Host interface {
 	UntilWhere(condition any, earlier Chain) bool
 
 	Capture(id CaptureID) Capture
+	HasCapture(id CaptureID) bool
 	SetCapture(id CaptureID, c Capture)
 	RemoveCapture(id CaptureID)
 	// Run is LookupRun for an entry that must exist.
@@ -23,9 +27,10 @@ type Host interface {
 	Member(s Slot) Member
 	SetMember(s Slot, v Member)
 	RemoveMember(s Slot)
-	// KeepRecord stores the current record, which has a positive number of uses. ReleaseRecord is
-	// called when one of them is removed, and removes the record with the last.
+	// KeepRecord stores the current record, which has a positive number of uses. UseRecord adds a use to an
+	// earlier record. ReleaseRecord is called when a use is removed, and removes the record with the last.
 	KeepRecord(id RecordID, uses int32)
+	UseRecord(id RecordID)
 	ReleaseRecord(id RecordID)
 	// Records returns the reader of the stored records, which package pattern defines.
 	Records() any
@@ -41,20 +46,24 @@ type Host interface {
 type Matcher struct {
 	// Progress is that of the current key. The caller loads and stores it.
 	Progress
-	Tuning  Tuning
+	Tuning Tuning
+	// Limit is the number of partial and held matches that a key may have; see IsOverLimit.
+	Limit   int
 	program *Program
 	host    Host
 
 	// timeouts is true if the host receives the partial matches that time out.
 	timeouts bool
 	prunes   pruning
+	// folds holds the steps whose loops begin folded spans.
+	folds uint64
 
 	// record is the current record. numbers counts its capture numbers so far, and uses its uses.
 	record        RecordID
 	numbers, uses int32
 	// is, until and stops cache the conditions that depend only on the current record.
 	is, until, stops results
-	// undecided is true only during advanceGroup; see decide.
+	// undecided is true only during decideForAll.
 	undecided bool
 	// spare is the buffer for the next value of Partials.
 	spare []Partial
@@ -62,6 +71,18 @@ type Matcher struct {
 	completed []Held
 	// ended holds the last captures of partial matches that the current record has ended.
 	ended []CaptureID
+
+	// unstored is a span that only the conditions see: at the end of a chain, or instead of the span replaced. reads is
+	// what they have read.
+	unstored node
+	replaced CaptureID
+	reads    reads
+	// unaffected holds parts of runs, each from its newest entry to its oldest. The current record affects no shorter
+	// repetition that ends in them.
+	unaffected map[RunID]RunID
+	// unfolded counts the shorter repetitions that the current record has stored.
+	unfolded   int
+	lateNumber int32
 }
 
 // Tuning selects between representations that give the same results. It may change at any time.
@@ -77,8 +98,11 @@ type Tuning struct {
 // NewMatcher returns a matcher without progress. It calls Host.TimedOut only if timeouts is true.
 func NewMatcher(p *Program, h Host, timeouts bool) *Matcher {
 	m := &Matcher{program: p, host: h, timeouts: timeouts, Tuning: Tuning{ShortList: 24, Passes: 8, ShortRun: 8}}
+	m.Limit = math.MaxInt
+	m.unaffected = map[RunID]RunID{}
 	if !timeouts {
 		m.prunes = pruningOf(p)
+		m.folds = foldingOf(p, m.prunes)
 	}
 	return m
 }
@@ -87,7 +111,11 @@ func NewMatcher(p *Program, h Host, timeouts bool) *Matcher {
 func (m *Matcher) CanEmit(now int64) bool {
 	waiting := m.program.first.steps
 	for i := range m.Partials {
-		waiting |= m.Partials[i].Waiting
+		p := &m.Partials[i]
+		waiting |= p.Waiting
+		if m.foldOf(p) != 0 {
+			waiting |= m.program.loops[m.program.loops[p.Step].leaving].exits
+		}
 	}
 	if waiting&m.program.final != 0 || len(m.Held)+len(m.Groups) > 0 {
 		return true
@@ -97,6 +125,13 @@ func (m *Matcher) CanEmit(now int64) bool {
 	}
 	at, ok := m.Deadline()
 	return ok && at <= now
+}
+
+// IsOverLimit reports whether the key has more matches than Limit after Accept. The caller must then call Shed or
+// abandon the progress, because Accept may have stopped unfolding.
+func (m *Matcher) IsOverLimit() bool {
+	partial, held := m.Len()
+	return partial+held > m.Limit || m.overflows()
 }
 
 // CanBegin reports whether a step may capture the host's current record as the first of a match. Otherwise Accept
@@ -133,6 +168,7 @@ func (m *Matcher) Accept(id RecordID) {
 	m.is = results{}
 	m.until = results{}
 	m.stops = results{}
+	m.unfolded = 0
 	if len(m.Groups) > 0 {
 		m.offerToGroups()
 	}
@@ -144,12 +180,19 @@ func (m *Matcher) Accept(id RecordID) {
 	m.spare = old
 	start := Partial{First: id, Waiting: m.program.first.steps, Step: -1}
 	for _, steps := m.offer(&start, &m.program.first, Chain{matcher: m}); steps != 0; steps &= steps - 1 {
-		m.capture(&start, bits.TrailingZeros64(steps), true)
+		m.capture(&start, bits.TrailingZeros64(steps), effect{survives: true})
 	}
 	if m.uses > 0 {
 		m.host.KeepRecord(id, m.uses)
 	}
-	m.emitHeld()
+	if len(m.unaffected) > 0 {
+		m.unaffected = map[RunID]RunID{}
+	}
+	if m.overflows() {
+		m.listCompleted()
+	} else {
+		m.emitHeld()
+	}
 	if len(m.ended) > 0 {
 		m.releaseEnded()
 	}
@@ -159,7 +202,7 @@ func (m *Matcher) Accept(id RecordID) {
 // releaseEnded releases m.ended. A record often ends all partial matches of its key, and then no
 // reference needs to be counted.
 func (m *Matcher) releaseEnded() {
-	if _, remain := m.Oldest(); remain {
+	if _, remain := m.Oldest(); remain || m.overflows() {
 		for _, id := range m.ended {
 			m.addReferences(id, -1)
 		}
@@ -169,13 +212,24 @@ func (m *Matcher) releaseEnded() {
 	m.ended = m.ended[:0]
 }
 
-// advance appends what becomes of a partial match to m.Partials: first its extensions by the current
-// record, and then the partial match itself if it can still use a later record.
+// advance applies the current record to a partial match.
 func (m *Matcher) advance(p *Partial) {
-	e := m.decide(p, m.chain(p.Last))
+	switch {
+	case p.Waiting&m.program.carry != 0:
+		m.advanceCarrier(p)
+	case p.Last.isSpan() && m.program.loops[p.Step].fold != 0:
+		m.advanceSpan(p)
+	default:
+		m.apply(p, m.decide(p, m.chain(p.Last)))
+	}
+}
+
+// apply appends what becomes of a partial match to m.Partials: first its extensions by the current
+// record, and then the partial match itself if it can still use a later record.
+func (m *Matcher) apply(p *Partial, e effect) {
 	var references int64
 	for steps := e.captures; steps != 0; steps &= steps - 1 {
-		references += m.capture(p, bits.TrailingZeros64(steps), e.survives)
+		references += m.capture(p, bits.TrailingZeros64(steps), e)
 	}
 	if e.completes {
 		m.hold(Held{p.First, p.Last})
@@ -193,14 +247,15 @@ func (m *Matcher) advance(p *Partial) {
 	}
 }
 
-// capture extends p by the current record, as a record of a step. Unless survives is true, it keeps
+// capture extends p by the current record, as a record of a step. Unless e.survives is true, it keeps
 // the result only if it is a complete match. It returns the number of references that the caller must add
 // to p.Last, 0 or 1.
-func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
+func (m *Matcher) capture(p *Partial, step int, e effect) int64 {
 	s, after := &m.program.Steps[step], &m.program.after[step]
 	id := CaptureID{m.record.Time, int32(m.record.Index), m.numbers}
 	next := Partial{First: p.First, Last: id, Count: 1, Step: int16(step), Adjacent: true}
-	if next.Step == p.Step {
+	inLoop := p.Step >= 0 && m.program.loops[p.Step].onward == 1<<step
+	if inLoop {
 		next.Count = min(p.Count, Unbounded-2) + 1
 	}
 	if int(next.Count) < s.Max {
@@ -213,14 +268,25 @@ func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 			next.Waiting, complete = next.Waiting&^endBit, true
 		}
 	}
-	waits := survives && next.Waiting != 0
+	waits := e.survives && next.Waiting != 0
 	if !complete && !waits {
 		return 0
 	}
 	m.numbers++
-	// The copies of a step have no runs, because results are ordered as if they were one step.
-	if next.Count > m.Tuning.ShortRun && !s.isCopied() && m.link(step, p.Last.Record(), p.Count) {
+	carries := e.carries&(1<<step) != 0
+	if carries {
+		next.Waiting |= carryBit
+		if e.beginsCarry {
+			next.Last.Number |= carryNumber
+		}
+	}
+	wantsSpan := e.span == spanFolded || e.span == spanIfLong && next.Count > m.Tuning.ShortRun
+	if inLoop && wantsSpan && m.link(int(p.Step), p.Last.Record(), p.Count) {
 		next.Last.Number = ^next.Last.Number
+		beginsFold := !p.Last.isSpan() && !carries && m.folds&(1<<step) != 0
+		if beginsFold || e.span == spanFolded {
+			next.Waiting |= foldBit
+		}
 	}
 	c := Capture{Step: int32(step)}
 	if complete {
@@ -232,7 +298,7 @@ func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 		c.References++
 	}
 	if next.Last.isSpan() {
-		m.addSpan(next.Last, p.Last, 1, c.References)
+		m.addSpan(&next, p.Last, 1, c.References)
 		return 0
 	}
 	if p.Step == 0 {
@@ -256,7 +322,7 @@ func (m *Matcher) addReferences(id CaptureID, n int64) {
 		}
 		m.host.RemoveCapture(id)
 		if id.isSpan() {
-			m.addRunReferences(c.runAt(c.Previous.Record()), -1)
+			m.addRunReferences(m.runBefore(c), -1)
 		} else {
 			m.host.ReleaseRecord(id.Record())
 		}

@@ -11,7 +11,12 @@ type node struct {
 	Capture
 }
 
-func (m *Matcher) node(id CaptureID) node { return node{id, m.host.Capture(id)} }
+func (m *Matcher) node(id CaptureID) node {
+	if id.isSpan() && (id.Number == unstoredNumber || id == m.replaced) {
+		return m.unstored
+	}
+	return node{id, m.host.Capture(id)}
+}
 
 func (m *Matcher) nodeBefore(n node) node {
 	if n.Position <= 0 {
@@ -41,32 +46,41 @@ func (m *Matcher) compareChains(lastA, lastB CaptureID) int {
 			bs, b = append(bs, b), m.nodeBefore(b)
 		}
 	}
-	// The chains are equal up to this record.
-	equal := a.id.Record()
+	// The chains are equal up to this position and its record.
+	position, equal := a.Position, a.id.Record()
 	for len(as) > 0 && len(bs) > 0 {
 		a, b = as[len(as)-1], bs[len(bs)-1]
-		byRecord := m.recordAfter(a, equal).compare(m.recordAfter(b, equal))
-		if order := cmp.Or(byRecord, cmp.Compare(m.rank(a), m.rank(b))); order != 0 {
+		nextA, nextB := m.entryAfter(a, position, equal), m.entryAfter(b, position, equal)
+		if order := cmp.Or(nextA.Record.compare(nextB.Record), m.rank(nextA.Step)-m.rank(nextB.Step)); order != 0 {
 			return order
 		}
-		// Two spans that agree in one record follow the same run, until the shorter ends.
-		if a.Position <= b.Position {
-			as, equal = as[:len(as)-1], a.id.Record()
+		// Two spans that agree in one entry follow the same run, until the shorter ends.
+		switch {
+		case nextA != nextB:
+			position, equal = position+1, nextA.Record
+		case a.Position <= b.Position:
+			position, equal = a.Position, a.id.Record()
+		default:
+			position, equal = b.Position, b.id.Record()
 		}
-		if b.Position <= a.Position {
-			bs, equal = bs[:len(bs)-1], b.id.Record()
+		if a.Position <= position {
+			as = as[:len(as)-1]
+		}
+		if b.Position <= position {
+			bs = bs[:len(bs)-1]
 		}
 	}
 	return len(bs) - len(as)
 }
 
-// rank orders the steps of captures as the pattern declares them. All copies of a step have the same rank.
-func (m *Matcher) rank(n node) int { return bits.TrailingZeros64(m.program.Steps[n.Step].copies) }
+// rank orders steps as the pattern declares them. All copies of a step have the same rank.
+func (m *Matcher) rank(step int64) int { return bits.TrailingZeros64(m.program.Steps[step].copies) }
 
-// recordAfter returns the record of n that directly follows a record of its chain.
-func (m *Matcher) recordAfter(n node, id RecordID) RecordID {
-	if n.id.isSpan() {
-		return m.host.Run(n.runAt(id)).Next
+// entryAfter returns the record of n, with its step, that directly follows the record id at a position of its chain.
+func (m *Matcher) entryAfter(n node, position int32, id RecordID) RunID {
+	if !n.id.isSpan() {
+		return n.runAt(n.id.Record())
 	}
-	return n.id.Record()
+	step := m.program.stepBefore(n.Step, n.Position-position)
+	return RunID{m.host.Run(RunID{id, int64(step)}).Next, int64(m.program.loops[step].next)}
 }

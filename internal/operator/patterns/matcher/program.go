@@ -31,10 +31,16 @@ type Program struct {
 	first successors
 	// after is indexed by step. It is zero for a negated step.
 	after []successors
+	// loops is indexed by step.
+	loops []loop
 	// greedy is the set of the greedy steps that have a choice of how many records to capture.
 	greedy uint64
 	// final holds endBit and the steps whose capture can complete a match.
 	final uint64
+	// completing holds the steps whose first record completes a match.
+	completing uint64
+	// carry is carryBit if partial matches can have that bit, and otherwise 0.
+	carry uint64
 	// limitsSteps is true if any step has a time limit.
 	limitsSteps bool
 	// hasSequences is true if the pattern had any sequence before it was unrolled.
@@ -98,6 +104,9 @@ func Compile(b Builder) (*Program, []error) {
 		}
 		if p.after[i].endsAtOnce() {
 			p.final |= 1 << i
+			if s.Min == 1 {
+				p.completing |= 1 << i
+			}
 		}
 		if s.reserves() {
 			p.greedy |= 1 << i
@@ -107,6 +116,8 @@ func Compile(b Builder) (*Program, []error) {
 			p.ShortestLimit = shorterLimit(p.ShortestLimit, s.Within.Milliseconds())
 		}
 	}
+	p.findLoops()
+	p.carry = carryBitOf(p)
 	return p, nil
 }
 

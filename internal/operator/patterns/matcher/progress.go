@@ -36,7 +36,7 @@ func (c CaptureID) Record() RecordID { return RecordID{c.Time, int64(c.Index)} }
 func (c CaptureID) isSpan() bool { return c.Number < 0 }
 
 // Capture assigns a record to a step, after a chain of earlier captures. A span assigns all records of a
-// run after that of Previous, which is a capture of the same step and is not a span.
+// run after that of Previous, which is a capture of the same loop and is not a span. Step is that of the last record.
 type Capture struct {
 	// Previous is the capture before this one, if Position is above 0.
 	Previous       CaptureID
@@ -53,7 +53,7 @@ type RunID struct {
 	Step   int64
 }
 
-// RunEntry links the records that a step has captured one after the other.
+// RunEntry links the records that a loop has captured one after the other.
 type RunEntry struct {
 	Previous, Next RecordID
 	// Position counts from 0. The entry at 0 has no Previous, and is not a use of its record.
@@ -68,9 +68,9 @@ type Partial struct {
 	First RecordID
 	Last  CaptureID
 	// Waiting is the set of the steps that may capture next. It includes endBit if only a negated
-	// step keeps the match from being complete, and the marks of the reservations that have ended.
+	// step keeps the match from being complete, the marks of the reservations that have ended, foldBit and carryBit.
 	Waiting uint64
-	// Step has captured the last Count records.
+	// Step, or the loop of a sequence that it belongs to, has captured the last Count records.
 	Count int32
 	Step  int16
 	// Adjacent is true if no record has followed the last capture.

@@ -17,31 +17,37 @@ type pruning struct {
 	alternatives uint64
 	// duplicates: of the partial matches that wait for the same records, only the first is kept.
 	duplicates uint64
+	// settles: a match with a span of the step ends the shorter repetitions of that span, whatever their conditions.
+	settles uint64
 }
 
 func pruningOf(p *Program) (rules pruning) {
-	// The rules assume that partial matches with the same first record time out together, and that no step recurs.
-	if p.limitsSteps || p.hasSequences {
-		return rules
-	}
 	single := p.onePerFirstRecord()
 	// relaxed is true if the steps so far, from the end, ignore all records that they do not capture.
-	relaxed := true
+	relaxed := !p.hasSequences
 	for i, s := range slices.Backward(p.Steps) {
-		bit := uint64(1) << i
-		longerWins := single || (p.skip == SkipToLast && p.skipTo == i)
+		bit, after := uint64(1)<<i, &p.after[i]
+		ignoresOthers := (s.Link == FollowedBy || s.Link == FollowedByAny) && s.Inner != Next
+		relaxed = relaxed && ignoresOthers && !s.Greedy && !s.hasUntil() && s.Within == 0
+		longerWins := single || (p.skip == SkipToLast && s.copies&(1<<p.skipTo) != 0)
+		if longerWins {
+			rules.settles |= bit
+		}
+		if p.readsCapturesAfter(i) {
+			continue
+		}
 		// A longer repetition meets another next record, and the reservations that Until had ended apply to it again.
-		longerLasts := p.after[i].notNext == 0 && p.after[i].marks == 0
-		if longerWins && longerLasts {
+		longerLasts := after.notNext == 0 && after.marks == 0
+		shorterEndsFirst := after.limited&endBit != 0
+		if longerWins && longerLasts && !shorterEndsFirst {
 			rules.shorter |= bit
 		}
 		if s.readsCaptures() {
-			break
+			continue
 		}
 		if s.Max == Unbounded {
 			rules.combinations |= rules.shorter & bit
 		}
-		relaxed = relaxed && (s.Link == FollowedBy || s.Link == FollowedByAny) && s.Inner != Next && !s.Greedy && !s.hasUntil()
 		if single {
 			rules.duplicates |= bit
 			if relaxed {
@@ -52,13 +58,29 @@ func pruningOf(p *Program) (rules pruning) {
 	return rules
 }
 
+// readsCapturesAfter reports whether a condition that applies after a step can differ between partial matches.
+func (p *Program) readsCapturesAfter(step int) bool {
+	later := p.reachable(p.after[step].steps, 0)
+	conditions := later
+	for i := range eachStep(later | 1<<step) {
+		conditions |= p.after[i].notNext | p.after[i].notFollowedBy
+	}
+	for i := range eachStep(conditions) {
+		if p.Steps[i].readsCaptures() {
+			return true
+		}
+	}
+	return false
+}
+
 // onePerFirstRecord reports whether every match discards the other matches with its first record.
 func (p *Program) onePerFirstRecord() bool {
 	if p.skip != SkipToFirst && p.skip != SkipToLast {
 		return p.skip != NoSkip
 	}
 	s := &p.Steps[p.skipTo]
-	return !s.Optional && (p.first.steps&(1<<p.skipTo) == 0 || p.skip == SkipToLast && s.Min > 1)
+	isRequired := p.reachable(p.first.steps, s.copies)&endBit == 0
+	return isRequired && (p.first.steps&s.copies == 0 || p.skip == SkipToLast && s.Min > 1)
 }
 
 // pruneDuplicates applies pruning.duplicates to m.Partials.
@@ -71,7 +93,7 @@ func (m *Matcher) pruneDuplicates() {
 		if len(kept) > 0 && kept[len(kept)-1].First != p.First {
 			clear(index)
 		}
-		if m.prunes.duplicates&(1<<p.Step) != 0 {
+		if m.prunes.duplicates&(1<<p.Step) != 0 && m.flagsOf(&p) == 0 {
 			future := m.futureOf(&p)
 			if i, found := index[future]; found {
 				if m.compareChains(p.Last, kept[i].Last) < 0 {
@@ -92,6 +114,9 @@ func (m *Matcher) futureOf(p *Partial) Partial {
 	future := Partial{Waiting: p.Waiting, Count: p.Count, Step: p.Step, Adjacent: m.checksNext(p), Ended: p.Ended}
 	if s := &m.program.Steps[p.Step]; s.Max == Unbounded || p.Waiting&(1<<p.Step) == 0 {
 		future.Count = min(p.Count, int32(s.Min))
+	}
+	if p.Waiting&m.program.after[p.Step].limited != 0 {
+		future.Last.Time = p.Last.Time
 	}
 	return future
 }

@@ -1,6 +1,6 @@
 package matcher
 
-// In a burst of n records, n partial matches repeat the same step with the same records. A capture for
+// In a burst of n records, n partial matches repeat the same loop (loops.go) with the same records. A capture for
 // each record of each would take n*n/2 entries. Instead the records are linked once, in a run, and each
 // partial match has one span: a capture that stands for a part of the run.
 //
@@ -8,11 +8,11 @@ package matcher
 // A run is therefore removed from its front, and a span keeps all later records of its run. To bound
 // those records, a run ends when it is twice as long as the repetitions that would extend it.
 
-// link makes the current record the successor of last in the run of a step, for a repetition of count
+// link makes the current record the successor of last, which a step has captured, in the run of its loop, for a repetition of count
 // records. It returns false if either record is linked to another, or if the run ends. After true, a
 // span must refer to the entry of last or to an entry before it.
 func (m *Matcher) link(step int, last RecordID, count int32) bool {
-	from, to := RunID{last, int64(step)}, RunID{m.record, int64(step)}
+	from, to := RunID{last, int64(step)}, RunID{m.record, int64(m.program.loops[step].next)}
 	e, _ := m.host.LookupRun(from)
 	if e.HasNext {
 		return e.Next == m.record
@@ -27,17 +27,33 @@ func (m *Matcher) link(step int, last RecordID, count int32) bool {
 	return true
 }
 
-// addSpan stores a span that extends the chain of last by the next n records of the run. If last is a
+// addSpan stores the span p.Last, which extends the chain of last by the next n records of the run. If last is a
 // span, the new span includes its records and does not refer to it.
-func (m *Matcher) addSpan(id, last CaptureID, n int32, references int64) {
+func (m *Matcher) addSpan(p *Partial, last CaptureID, n int32, references int64) {
 	c := m.host.Capture(last)
 	if !last.isSpan() {
 		c.Previous = last
 	}
-	c.Position, c.References = c.Position+n, references
-	m.host.SetCapture(id, c)
-	m.addReferences(c.Previous, 1)
-	m.addRunReferences(c.runAt(c.Previous.Record()), 1)
+	c.Position += n
+	c.Step, c.References = int32(p.Step), references
+	m.storeSpan(p.Last, c)
+}
+
+func (m *Matcher) storeSpan(id CaptureID, span Capture) {
+	m.host.SetCapture(id, span)
+	m.addReferences(span.Previous, 1)
+	m.addRunReferences(m.runBefore(span), 1)
+}
+
+// runBefore returns the entry to which a span refers.
+func (m *Matcher) runBefore(span Capture) RunID { return m.runOf(span.Previous, int(span.Step)) }
+
+// runOf returns the entry of the last record of a capture in the loop of a step.
+func (m *Matcher) runOf(id CaptureID, step int) RunID {
+	if m.program.loops[step].isSequence() {
+		step = int(m.host.Capture(id).Step)
+	}
+	return RunID{id.Record(), int64(step)}
 }
 
 // addRunReferences changes the reference count of an entry, and removes what is then unused.
@@ -56,21 +72,27 @@ func (m *Matcher) addRunReferences(id RunID, n int64) {
 		if !e.HasNext {
 			return
 		}
-		id.Record, n = e.Next, -1
+		id, n = RunID{e.Next, int64(m.program.loops[id.Step].next)}, -1
 	}
+}
+
+// recordsBehind returns how many records a running group has captured after the last capture of a member.
+func (m *Matcher) recordsBehind(g *Group, last CaptureID) int32 {
+	from, to := m.runOf(last, int(g.Step)), RunID{g.Tail, int64(g.Step)}
+	return int32(m.host.Run(to).Position - m.host.Run(from).Position)
 }
 
 // catchUp extends a partial match that leaves a running group by the records that the group has
 // captured for it.
 func (m *Matcher) catchUp(g *Group, p *Partial) {
-	from, to := RunID{p.Last.Record(), int64(p.Step)}, RunID{g.Tail, int64(p.Step)}
-	if !g.Running || from == to {
+	if !g.Running || p.Last.Record() == g.Tail {
 		return
 	}
-	n := int32(max(m.host.Run(to).Position-m.host.Run(from).Position, 1))
-	id := CaptureID{g.Tail.Time, int32(g.Tail.Index), ^g.NextNumber}
+	last := p.Last
+	n := max(m.recordsBehind(g, last), 1)
+	p.Last = CaptureID{g.Tail.Time, int32(g.Tail.Index), ^g.NextNumber}
 	g.NextNumber++
-	m.addSpan(id, p.Last, n, 1)
-	m.addReferences(p.Last, -1)
-	p.Last, p.Count = id, p.Count+n
+	p.Count += n
+	m.addSpan(p, last, n, 1)
+	m.addReferences(last, -1)
 }

@@ -15,7 +15,7 @@ func (m *Matcher) Shed(emit func(Chain)) (records int) {
 	}
 	m.Progress, m.spare = Progress{}, nil
 	slices.SortFunc(all, m.compareMatches)
-	seen := recordSet{map[RecordID]struct{}{}, map[RunID]RecordID{}}
+	seen := recordSet{map[RecordID]struct{}{}, map[RunID]RunID{}}
 	for _, h := range all {
 		seen.add(m.chain(h.Last))
 		if len(seen.records) > records {
@@ -30,8 +30,8 @@ func (m *Matcher) Shed(emit func(Chain)) (records int) {
 // recordSet collects the records of chains, and reads each entry of a run once.
 type recordSet struct {
 	records map[RecordID]struct{}
-	// jumps holds an earlier record of the run for an entry. The records between the two are in the set.
-	jumps map[RunID]RecordID
+	// jumps holds an earlier entry of the run for an entry. The records between the two are in the set.
+	jumps map[RunID]RunID
 }
 
 func (s recordSet) add(c Chain) {
@@ -40,13 +40,15 @@ func (s recordSet) add(c Chain) {
 		if !n.id.isSpan() {
 			continue
 		}
-		for id, start := n.id.Record(), n.Previous.Record(); start.before(id); {
-			earlier, found := s.jumps[n.runAt(id)]
+		start := c.matcher.runBefore(n.Capture)
+		for id := n.runAt(n.id.Record()); start.Record.before(id.Record); {
+			earlier, found := s.jumps[id]
 			if !found {
-				s.records[id], earlier = struct{}{}, c.Host().Run(n.runAt(id)).Previous
+				s.records[id.Record] = struct{}{}
+				earlier = RunID{c.Host().Run(id).Previous, int64(c.matcher.program.loops[id.Step].previous)}
 			}
-			if !earlier.before(start) {
-				s.jumps[n.runAt(id)] = start
+			if !earlier.Record.before(start.Record) {
+				s.jumps[id] = start
 			}
 			id = earlier
 		}
