@@ -11,5 +11,6 @@ import (
 func TestGoldenFoldsResume(t *testing.T) {
 	inFours := func(_ event, earlier captures) bool { return earlier.Count("a")%4 == 0 }
 	p := flaps.FollowedBy("b", isB).FollowedBy("end", isA).Where(inFours).SkipToNext()
-	resumeGolden(t, "v4-folds", p, strings.Repeat("cx", 14)+"b"+strings.Repeat("cx", 14)+"c", "xba")
+	burst := strings.Repeat("cx", 14)
+	resumeGolden(t, "v4-folds", p, "cxcxcxcxba"+burst+"b"+burst+"c", "xba")
 }
