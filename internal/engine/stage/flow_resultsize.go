@@ -34,6 +34,8 @@ type sizedPart struct {
 	// unit is the size of an element, an entry or a target, and inner has its parts.
 	unit  int
 	inner []sizedPart
+	// isFlat is true for a string, and for a slice without inner parts.
+	isFlat bool
 }
 
 // NewResultSize returns the size of no results.
@@ -57,9 +59,11 @@ func sizedParts(t reflect.Type, offset uintptr, depth int, indirect bool) (parts
 	switch {
 	case depth == 0:
 	case part.kind == reflect.String:
+		part.isFlat = true
 		parts = append(parts, part)
 	case part.kind == reflect.Slice:
 		part.unit, part.inner = int(t.Elem().Size()), sizedParts(t.Elem(), 0, depth-1, indirect)
+		part.isFlat = len(part.inner) == 0
 		parts = append(parts, part)
 	case part.kind == reflect.Map:
 		part.unit = int(t.Key().Size()+t.Elem().Size()) + mapEntryBytes
@@ -106,41 +110,48 @@ func (s *ResultSize) Reset() {
 
 // measure returns the memory of the parts of n records, or of one value of another type, from an address on.
 func (s *ResultSize) measure(parts []sizedPart, first unsafe.Pointer, n int) (total int) {
-	stride := s.recordSize
 	for i := range parts {
 		part := &parts[i]
 		field := unsafe.Add(first, part.offset)
-		// A slice begins like a string.
-		isFlat := part.inner == nil && (part.kind == reflect.String || part.kind == reflect.Slice)
+		if part.isFlat {
+			if sum, bound := sumLengths(field, s.recordSize, n); bound*part.unit < largeValue {
+				total += sum * part.unit
+				continue
+			}
+		}
 		for record := range uintptr(n) {
-			at := unsafe.Add(field, record*stride)
-			var bytes int
-			if isFlat {
-				bytes = len(*(*string)(at)) * part.unit
-			} else {
-				bytes = s.measureNested(part, at)
-			}
-			if bytes >= largeValue {
-				bytes = s.countOnce(uintptr(*(*unsafe.Pointer)(at)), bytes)
-			}
-			total += bytes
+			total += s.measurePart(part, unsafe.Add(field, record*s.recordSize))
 		}
 	}
 	return total
 }
 
-func (s *ResultSize) measureNested(part *sizedPart, at unsafe.Pointer) int {
+// sumLengths adds up the lengths of n strings or slices, which are stride bytes apart. No length exceeds bound.
+func sumLengths(first unsafe.Pointer, stride uintptr, n int) (sum, bound int) {
+	for offset, end := uintptr(0), uintptr(n)*stride; offset < end; offset += stride {
+		length := len(*(*string)(unsafe.Add(first, offset))) // A slice begins like a string.
+		sum += length
+		bound |= length
+	}
+	return sum, bound
+}
+
+func (s *ResultSize) measurePart(part *sizedPart, at unsafe.Pointer) int {
 	target, n := *(*unsafe.Pointer)(at), 1
 	switch part.kind {
 	case reflect.Map:
-		return erased.RawMapLen(at) * part.unit
-	case reflect.Slice:
-		n = erased.RawSlice(at).Len // The first element stands for all.
+		n = erased.RawMapLen(at)
+	case reflect.Slice, reflect.String:
+		n = len(*(*string)(at))
 	}
 	if target == nil || n == 0 {
 		return 0
 	}
-	return n * (part.unit + s.measure(part.inner, target, 1))
+	bytes := n * (part.unit + s.measure(part.inner, target, 1)) // The first element stands for all.
+	if bytes < largeValue {
+		return bytes
+	}
+	return s.countOnce(uintptr(target), bytes)
 }
 
 // countOnce returns the size of a large value, or 0 if an earlier result has it too. The results keep their values

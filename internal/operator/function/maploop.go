@@ -42,9 +42,9 @@ func (l *mapLoop) receive(b *stage.Rows) error {
 	}
 	if o.Context.Diverts() {
 		return o.EachRecord(b, func(i int) error {
+			l.results.Len = 0
 			l.apply(b, i, i+1, &l.results, &o.Context.Current.Index)
 			o.Main.Emit(records.At(l.results, 0), b.Times[i])
-			l.results.Len = 0
 			return nil
 		})
 	}
