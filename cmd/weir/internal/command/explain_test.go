@@ -36,6 +36,7 @@ func TestInspectExplainsKeysOfCheckedInSnapshots(t *testing.T) {
 		{"operator/windows/testdata/golden/results1/*", "a"},
 		{"operator/windows/testdata/golden/marks1", "k"},
 		{"operator/windows/testdata/golden/weeks/heap", "k"},
+		{"operator/windows/testdata/golden/custom1/*", "k"},
 		{"operator/join/testdata/golden/joins1", "1"},
 		{"operator/join/testdata/golden/95935b5f/*", "1"},
 		{"operator/patterns/testdata/golden/v1", "7"},

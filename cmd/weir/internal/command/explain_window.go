@@ -136,7 +136,9 @@ func (k *keyState) findOpenWindows(windows string, lastFiredEnd int64) openWindo
 			found.firstEnd = first
 		}
 		found.count += (last-first)/step + 1
-		counted = last
+		if sharesRows { // Otherwise the next row is another window, even if it has the same end.
+			counted = last
+		}
 	})
 	return found
 }
