@@ -3,6 +3,7 @@
 package windows_test
 
 import (
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/host/local"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -111,6 +115,37 @@ func TestFailureForAnEmptyCustomWindowNamesItsTime(t *testing.T) {
 	h := newRig(t, windowtest.AggregateFixed, once, stream.EmitEmptyWindows(ms))
 	h.push(1, 1)
 	expectError(t, h.Try(h.End), "key k", "for the time 1970-01-01T00:00:00.01")
+}
+
+func TestFailureForAnEmptyCustomWindowDivertsTheStoredRecord(t *testing.T) {
+	once := window.By(func(rec, time.Time) (start, end time.Time) { return time.UnixMilli(0), time.UnixMilli(10) })
+	failures := stream.NewTag[stream.Failure[rec]]("failures")
+	out := collect.New[string]()
+	jobtest.Run(t, local.Options{Parallelism: 1}, func(j *stream.Job) {
+		in := jobtest.Script(j, "in", recordAt(2, 5), recordAt(1, 1))
+		results := windowtest.AggregateFixed(in, "windows", once, stream.EmitEmptyWindows(time.Second), stream.FailuresTo(failures))
+		bad := stream.Map(stream.SideOutput(results, failures), func(f stream.Failure[rec]) string { return fmt.Sprint("bad ", f.Record.ID) })
+		stream.To(stream.Union(results, bad), "out", out)
+	})
+	if got, want := slices.Sorted(slices.Values(out.Values())), []string{"bad 2", "k[0,10)[1 2]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// The request has no gap, so the function would panic for it.
+func TestForgottenKeyHasNoCustomWindows(t *testing.T) {
+	forget := stream.ForgetWhen(func(v rec) bool { return v.Gap == 0 })
+	eachOperator(t, func(t *testing.T, op operator) {
+		s := newSubtask(t, op, ownPeriods, forget, minus, stream.AllowedLateness(time.Second), stream.EmitEmptyWindows(time.Second))
+		s.send([]rec{{ID: 1, Gap: 10}, {ID: 2, Gap: 20}}, []int64{5, 5})
+		s.advance(12)
+		s.send([]rec{{ID: 3}}, []int64{13})
+		s.expectNoState()
+		s.advance(5000)
+		if want := []string{"[0,10)[1]"}; !slices.Equal(s.out, want) {
+			t.Errorf("got %q, want %q", s.out, want)
+		}
+	})
 }
 
 // A record replaces the earlier one with its time and id, which is often in another window. The results that are not

@@ -61,7 +61,7 @@ func variations(features []feature) []feature {
 
 func TestCostDoesNotFollowAge(t *testing.T) {
 	features := slices.Concat(
-		stateFeatures(), eventTTLFeatures(), windowFeatures(), joinFeatures(), otherFeatures(), reduceOfFeatures(), tableFeatures(), connectorFeatures())
+		stateFeatures(), eventTTLFeatures(), windowFeatures(), customWindowFeatures(), joinFeatures(), otherFeatures(), reduceOfFeatures(), tableFeatures(), connectorFeatures())
 	forVariants(t, features, func(t *testing.T, v variant) {
 		simulate(t, func(t *testing.T) { v.compareAges(v.newRig(t)) })
 	})

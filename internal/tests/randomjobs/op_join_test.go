@@ -140,11 +140,14 @@ func drawTemporalJoin(r *rand.Rand) operator {
 
 func drawWindowJoin(r *rand.Rand) operator {
 	size := 3 + r.Int64N(15)
+	windows := window.Tumbling(millis(size))
+	if size%3 == 0 {
+		windows = customTumbling(size)
+	}
 	return operator{
-		about: fmt.Sprint("size ", size),
+		about: fmt.Sprint(windows, " of size ", size),
 		timed: true,
 		build: func(s site) records {
-			windows := window.Tumbling(millis(size))
 			return s.divertLate(stream.WindowJoin(s.connected(), s.id, windows, innerPair, s.lateOptions()...))
 		},
 		check: func(o outcome) error {

@@ -30,6 +30,7 @@ func drawWindowResults(r *rand.Rand) operator {
 	for empties && (!plain.timed() || plain.Merging) {
 		plain, about = drawSetup(r, form)
 	}
+	plain, about = sometimesCustom(plain, about)
 	w := windowResults{windows: plain, skips: plain.Trigger != nil && !oneIn(r, 3)}
 	if empties {
 		w.emptyFor = 1 + r.Int64N(20)
@@ -131,6 +132,9 @@ func (w windowResults) checkFirings(results []record) error {
 func (w windowResults) checkEmpty(o outcome, got []record) error {
 	if w.emptyFor == 0 {
 		return none("empty results", got)
+	}
+	if w.Custom {
+		return w.checkEmptyCustom(o, got)
 	}
 	filled := map[record]bool{}
 	for _, v := range o.in[0] {

@@ -33,7 +33,7 @@ func drawWindows(r *rand.Rand) operator {
 func drawCoGroup(r *rand.Rand) operator { return drawWindowsOf(r, pick(r, "CoGroup", "CoGroupSeq")) }
 
 func drawWindowsOf(r *rand.Rand, form string) operator {
-	w, about := drawSetup(r, form)
+	w, about := sometimesCustom(drawSetup(r, form))
 	return operator{about: about, build: w.build, check: w.check, timed: w.timed(), single: w.keyless(), delay: w.delay()}
 }
 
@@ -67,7 +67,7 @@ func (w windows) delay() int64 {
 	return 0
 }
 
-// gap is the gap of the session that v begins, with window.SessionBy.
+// gap is the gap of the session that v begins, with window.SessionBy. It also sets the length of its custom window.
 func (v record) gap() int64 { return 1 + v.At%9 }
 
 // idList aggregates ids. If it is commutative, it can begin before the shuffle.

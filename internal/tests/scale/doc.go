@@ -1,7 +1,7 @@
 // Package scale tests that the cost of a job grows no faster than the number of things that it handles.
 //
 // TestCostFollowsSize runs each scenario with n and with 10 n partitions, topics, files, open output files, operators,
-// regions, waiting calls or subscribers. Each run is a child process, so its costs are its own. The larger run may
+// regions, open windows, waiting calls or subscribers. Each run is a child process, so its costs are its own. The larger run may
 // allocate 20 times the bytes of the smaller one, where a quadratic cost takes 100 times.
 //
 // A scan need not allocate. If the test is built with -covermode=count, as in ".ci/run scale", it therefore also

@@ -51,7 +51,7 @@ type scenario struct {
 }
 
 func TestCostFollowsSize(t *testing.T) {
-	for _, s := range slices.Concat(sourceScenarios(), jobScenarios(), callerScenarios()) {
+	for _, s := range slices.Concat(sourceScenarios(), jobScenarios(), windowScenarios(), callerScenarios()) {
 		t.Run(s.name, func(t *testing.T) {
 			if *childSize > 0 {
 				runAsChild(t, s)

@@ -22,15 +22,21 @@ func PeriodOf[T any](length func(T) time.Duration) func(T, time.Time) (start, en
 	}
 }
 
-// RandomCustomSetup is RandomSetupFor for window.By. The window of a record is a multiple of its gap long.
+// RandomCustomSetup is RandomSetupFor for window.By.
 func RandomCustomSetup[T any](r *rand.Rand, gap func(T) time.Duration) Setup {
-	s := Setup{Custom: true, Processing: r.IntN(4) == 0}
+	s := Setup{Processing: r.IntN(4) == 0}
+	return AsCustom(s, 1+r.Int64N(4), gap).withRandomOptions(r)
+}
+
+// AsCustom replaces windows with fixed bounds by those of window.By. The window of a record is factor times as long as
+// its gap.
+func AsCustom[T any](s Setup, factor int64, gap func(T) time.Duration) Setup {
 	var opts []window.Option
 	if s.Processing {
 		opts = append(opts, window.ProcessingTime())
 	}
-	factor := 1 + r.Int64N(4)
+	s.Custom = true
 	s.Assigner = window.By(PeriodOf(func(record T) time.Duration { return time.Duration(factor) * gap(record) }), opts...)
 	s.WindowsOf = func(v Record, t int64) []window.Span { return []window.Span{periodAt(t, factor*v.Gap)} }
-	return s.withRandomOptions(r)
+	return s
 }
