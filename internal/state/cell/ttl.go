@@ -20,11 +20,15 @@ func (t *TTL) On() bool { return t.Millis != 0 }
 
 // expired reports whether a value last accessed at time at has expired at now, and may be removed. Only the stage's
 // goroutine may call it.
-func (t *TTL) expired(at, now int64) bool {
+func (t *TTL) expired(at, now int64) bool { return t.expiredUnless(at, now, (*TTL).isHeld) }
+
+// expiredUnless takes isHeld as a parameter, whose call has a low inlining cost. The scans of lists and maps then need no
+// call for a live element.
+func (t *TTL) expiredUnless(at, now int64, isHeld func(t *TTL, at, now int64, value []byte) bool) bool {
 	if t.EventTime {
 		return at <= t.cursor.Event.Horizon-t.Millis
 	}
-	return at <= now-t.Millis && !t.isHeld(at, now, nil)
+	return at <= now-t.Millis && !isHeld(t, at, now, nil)
 }
 
 // isHeld reports whether the cursor keeps a value whose time has run out on the wall clock. value is as in entry.Hold.
@@ -51,7 +55,7 @@ func (t *TTL) Visible(at, now int64) bool {
 	if t.EventTime {
 		return at > t.cursor.Event.Now()-t.Millis
 	}
-	return t.Lenient || !t.expired(at, now)
+	return t.Lenient || !t.expiredUnless(at, now, (*TTL).isHeld)
 }
 
 // Created returns the time of a value that the current access creates.
