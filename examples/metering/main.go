@@ -1,127 +1,98 @@
-// Command metering reads usage events from Kafka, drops the events that producers have sent twice,
-// and writes each customer's hourly total to PostgreSQL exactly once.
+// Command metering bills usage. It reads events and plans from Kafka, and writes meters, invoice lines and alerts to
+// PostgreSQL. docs/jobs/billing.md explains it step by step.
 //
 //	export WEIR_POSTGRES_URL=postgres://me:password@localhost/billing
 //	psql "$WEIR_POSTGRES_URL" -f examples/metering/schema.sql
 //	go run ./examples/metering run -Dkafka.bootstrap.servers=localhost:9092 --checkpoint-dir /tmp/metering
+//	curl localhost:8080/balances/ann
 //
-// An event is {"id":"e1","customer":"ann","units":3,"time":"2026-01-05T10:15:00Z"}.
+// These are a message of the topic plans, and two of the topic usage:
 //
-// An hour closes when events that are five minutes newer arrive. A later event for that hour is not
-// counted but printed with the label "late"; it may be a copy of a counted event. An event that is
-// dated in the future, such as in 2099, waits for its hour and does not close the hours before it.
+//	{"customer":"ann","zone":"Europe/Paris","billingDay":15,"price":2500,"prepaid":10000000}
+//	{"id":"e1","customer":"ann","user":"u1","units":3,"time":"2026-01-05T10:15:00Z"}
+//	{"id":"e2","customer":"ann","erase":true}
 package main
 
 import (
-	"errors"
+	"context"
+	"encoding/json"
 	"flag"
+	"net/http"
 	"time"
+	_ "time/tzdata" // The periods must not depend on whether the machine has time zones.
 
-	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
 // options holds the job's flags.
-type options struct{ topic, table string }
+type options struct{ usage, plans, listen string }
 
 func (o *options) define(f *flag.FlagSet) {
-	f.StringVar(&o.topic, "topic", "usage", "topic to read")
-	f.StringVar(&o.table, "table", "hourly_usage", "table to write; see schema.sql")
-}
-
-// usage is an event. A producer that repeats an event repeats all of its fields.
-type usage struct {
-	ID       string    `json:"id"`
-	Customer string    `json:"customer"`
-	Units    int64     `json:"units"`
-	Time     time.Time `json:"time"`
-}
-
-func (u usage) customer() string { return u.Customer }
-func (u usage) units() int64     { return u.Units }
-func (u usage) time() time.Time  { return u.Time }
-
-// total is a row of the table.
-type total struct {
-	Customer string
-	Hour     time.Time
-	Units    int64
-}
-
-var lateTag = stream.NewTag[usage]("late")
-
-// dedupe passes on the first event with each id of a customer.
-type dedupe struct {
-	// seen holds the end of the hour of each id, in milliseconds.
-	seen state.Map[string, int64]
-	// forgotten is the end of the last hour whose ids are gone. Unlike the watermark, it also survives
-	// a drain.
-	forgotten state.Value[int64]
-	timers    state.Timers
-}
-
-func newDedupe(r *state.Registry) *dedupe {
-	return &dedupe{state.MapIn[string, int64](r, "seen"), state.ValueIn[int64](r, "forgotten"), state.EventTimers(r)}
-}
-
-// Process remembers an id until the end of the event's hour, and passes on no event after that. The
-// window could still count a copy, because it stays open until the slowest subtask has caught up.
-func (d *dedupe) Process(ctx *stream.Ctx[string, usage], u usage) error {
-	forgotten, err := d.forgotten.Get()
-	if err != nil {
-		return err
-	}
-	end := u.Time.Truncate(time.Hour).Add(time.Hour)
-	if end.UnixMilli() <= max(forgotten, ctx.Watermark()) {
-		stream.EmitTo(ctx, lateTag, u)
-		return nil
-	}
-	if seen, err := d.seen.Contains(u.ID); seen || err != nil {
-		return err
-	}
-	ctx.Emit(u)
-	return errors.Join(d.seen.Put(u.ID, end.UnixMilli()), d.timers.Set(end))
-}
-
-// OnTimer forgets the ids of an hour that has ended.
-func (d *dedupe) OnTimer(ctx *stream.Ctx[string, usage], _ time.Time) error {
-	for id, end := range d.seen.All() {
-		if end <= ctx.Millis() {
-			if err := d.seen.Remove(id); err != nil {
-				return err
-			}
-		}
-	}
-	return errors.Join(d.seen.Err(), d.forgotten.Set(ctx.Millis()))
-}
-
-func hourlyTotals(events stream.Stream[usage]) (totals stream.Stream[total], late stream.Stream[usage]) {
-	unique := stream.Process(stream.KeyBy(events, usage.customer), "dedupe", newDedupe)
-	totals = stream.Aggregate(stream.KeyBy(unique, usage.customer), "hourly", window.Tumbling(time.Hour), agg.Sum(usage.units),
-		func(customer string, hour window.Span, units int64) total {
-			return total{customer, hour.StartTime(), units}
-		}, stream.LateTo(lateTag))
-	return totals, stream.Union(stream.SideOutput(unique, lateTag), stream.SideOutput(totals, lateTag))
+	f.StringVar(&o.usage, "usage", "usage", "`topic` of the events")
+	f.StringVar(&o.plans, "plans", "plans", "`topic` of the plans")
+	f.StringVar(&o.listen, "listen", "localhost:8080", "`address` at which to serve /balances")
 }
 
 func (o *options) build(job *stream.Job) {
 	job.Checkpoints(checkpoint.Options{Interval: time.Second})
-	source := kafka.Source(o.topic, codec.JSON[usage](), kafka.StartAt(kafka.Earliest()))
-	events := stream.From(job, "usage", source, watermark.Bounded(5*time.Minute, usage.time).Idle(time.Minute))
-	totals, late := hourlyTotals(events)
-	stream.To(totals, "totals", postgres.Sink[total](o.table))
-	stream.Print(late, "late")
+	earliest := kafka.StartAt(kafka.Earliest())
+	events := stream.From(job, "usage", kafka.SourceFunc(o.usage, decodeUsage, earliest),
+		watermark.Bounded(time.Minute, usage.time).FollowWallClock(time.Minute))
+	plans := stream.From(job, "plans", kafka.Source(o.plans, codec.JSON[plan](), earliest),
+		watermark.Bounded[plan](time.Minute, nil).Idle(10*time.Second))
+
+	priced, rest := price(events, stream.TryMap(plans, checkPlan, stream.ID("check-plans")))
+	stream.To(meters(priced, "hours", window.Tumbling(time.Hour)), "hourly-meters", postgres.UpsertSink[meter]("hourly_meters"))
+	stream.To(meters(priced, "periods", window.By(billingPeriod)), "period-meters", postgres.UpsertSink[meter]("period_meters"))
+	stream.To(invoices(priced), "invoice-lines", postgres.Sink[line]("invoice_lines"))
+	stream.To(alerts(priced), "alerts", postgres.Sink[balance]("alerts"))
+	stream.To(rest, "unbilled", postgres.Sink[unbilled]("unbilled"))
+}
+
+var usageJSON = codec.JSON[usage]()
+
+// decodeUsage trusts the clock of a client only as far as the timestamp of the broker allows.
+func decodeUsage(r *kafka.Record, emit func(usage, int64)) error {
+	u, err := usageJSON.Decode(r.Value)
+	if err != nil {
+		return err
+	}
+	u.TooOld = !u.Erase && r.Timestamp.Sub(u.Time) > maxAge
+	if u.Erase || u.TooOld || u.Time.After(r.Timestamp) {
+		u.Time = r.Timestamp
+	}
+	emit(u, r.Millis())
+	return nil
+}
+
+// serve answers with the current balance of a customer.
+func (o *options) serve(ctx context.Context) error {
+	routes := http.NewServeMux()
+	routes.HandleFunc("GET /balances/{customer}", func(w http.ResponseWriter, r *http.Request) {
+		b, found, err := runner.Value[balance](r.Context(), runner.HandleOf(ctx), "balances", "accumulator", r.PathValue("customer"))
+		switch {
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		case !found:
+			http.NotFound(w, r)
+		default:
+			b.Customer = r.PathValue("customer")
+			_ = json.NewEncoder(w).Encode(b) // An error means that the client has gone.
+		}
+	})
+	server := &http.Server{Addr: o.listen, Handler: routes, ReadHeaderTimeout: 10 * time.Second}
+	context.AfterFunc(ctx, func() { server.Close() })
+	return server.ListenAndServe()
 }
 
 func main() {
 	var o options
-	runner.Main("metering", o.build, runner.Flags(o.define))
+	runner.Main("metering", o.build, runner.Flags(o.define), runner.WithService(o.serve))
 }

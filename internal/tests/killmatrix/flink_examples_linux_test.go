@@ -3,7 +3,6 @@
 package killmatrix
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -267,21 +266,39 @@ func (r exampleRun) metering() (rows []string) {
 	schema, err := os.ReadFile("../../../examples/metering/schema.sql")
 	r.must(err)
 	db.exec(string(schema))
+	client := connect(r.T, c.address)
+	usage, plans := c.names.in+"-usage", c.names.in+"-plans"
 	// Event time advances only with all partitions of a topic.
-	topic := c.names.in + "-usage"
-	_, err = kadm.NewClient(connect(r.T, c.address)).CreateTopic(r.Context(), 1, -1, nil, topic)
+	_, err = kadm.NewClient(client).CreateTopics(r.Context(), 1, -1, map[string]*string{"retention.ms": new("-1")}, usage, plans)
 	r.must(err)
-	for _, id := range []int{1, 2, 2, 3} {
-		at := time.Date(2026, 1, 5, 10, 25*id, 0, 0, time.UTC)
-		event, err := json.Marshal(map[string]any{"id": fmt.Sprint(id), "customer": "ann", "units": 1 << id, "time": at})
-		r.must(err)
-		r.produce(c.address, topic, string(event))
+	// The day 60 closes the periods. Only Ann gets an invoice, because Bob is erased.
+	for _, m := range []struct {
+		topic string
+		day   int
+		value string
+	}{
+		{plans, 1, `{"customer":"ann","zone":"Europe/Paris","billingDay":15,"price":10}`},
+		{plans, 1, `{"customer":"bob","billingDay":15,"price":10}`},
+		{usage, 2, `{"id":"1","customer":"ann","units":1,"time":"2026-01-02T00:00:00Z"}`},
+		{usage, 2, `{"id":"2","customer":"bob","units":2,"time":"2026-01-02T00:00:00Z"}`},
+		{usage, 3, `{"id":"1","customer":"ann","units":1,"time":"2026-01-02T00:00:00Z"}`},
+		{usage, 3, `{"id":"3","customer":"bob","erase":true}`},
+		{usage, 4, `{"id":"4","customer":"ann","units":4,"time":"2099-01-01T00:00:00Z"}`},
+		{usage, 60, `{"id":"5"}`},
+		{plans, 60, `{"billingDay":1}`},
+	} {
+		at := time.Date(2026, time.January, m.day, 0, 0, 0, 0, time.UTC)
+		r.must(client.ProduceSync(r.Context(), &kgo.Record{Topic: m.topic, Timestamp: at, Value: []byte(m.value)}).FirstErr())
 	}
 	urlFile := filepath.Join(r.TempDir(), "url")
 	r.must(os.WriteFile(urlFile, []byte(db.url), 0o600))
-	printed := r.run(func() bool {
-		rows = query(db, "SELECT hourly_usage::text FROM hourly_usage", pgx.RowTo[string])
+	r.run(func() bool {
+		rows = query(db, "SELECT concat_ws(' ', customer, kind, amount) FROM invoice_lines", pgx.RowTo[string])
 		return len(rows) > 0
-	}, "--topic", topic, "--parallelism", "2", "-Dkafka.bootstrap.servers="+c.address, "-Dpostgres.url-file="+urlFile)
-	return append(rows, printed...)
+	}, "--usage", usage, "--plans", plans, "--listen", "localhost:0", "--parallelism", "2",
+		"-Dkafka.bootstrap.servers="+c.address, "-Dpostgres.url-file="+urlFile)
+	if !slices.Equal(rows, []string{"ann invoice 50"}) {
+		r.Errorf("the invoice lines are %q", rows)
+	}
+	return rows
 }
