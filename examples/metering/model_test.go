@@ -129,7 +129,7 @@ func (m *model) add(c charge, at time.Time) {
 
 func totalCost(all []charge) (sum micros) {
 	for _, c := range all {
-		sum += micros(c.Usage.Units) * c.Plan.Price
+		sum += c.Usage.Units * c.Plan.Price
 	}
 	return sum
 }

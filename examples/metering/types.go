@@ -23,7 +23,7 @@ func (u usage) isTooOld() bool   { return u.TooOld }
 func (u usage) isRecent() bool   { return !u.TooOld }
 
 // micros is an amount of money in millionths of the currency unit.
-type micros int64
+type micros = int64
 
 // plan is a message of the topic plans. It applies from when it is written until the customer's next plan.
 type plan struct {
@@ -47,7 +47,7 @@ type charge struct {
 func (c charge) customer() string { return c.Usage.Customer }
 func (c charge) user() string     { return c.Usage.User }
 func (c charge) units() int64     { return c.Usage.Units }
-func (c charge) cost() micros     { return micros(c.Usage.Units) * c.Plan.Price }
+func (c charge) cost() micros     { return c.Usage.Units * c.Plan.Price }
 func (c charge) prepaid() micros  { return c.Plan.Prepaid }
 func (c charge) erases() bool     { return c.Usage.Erase }
 func (c charge) lacksPlan() bool  { return c.Plan == plan{} && !c.erases() }
