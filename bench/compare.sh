@@ -254,7 +254,7 @@ compare_budget() { # [SHARE ...]
   build orders
   printf '| share | memory MB | heap M/s | lsm M/s | against heap | peak resident MB | RocksDB M/s | against RocksDB |\n|---|---|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-1}"); do
-    heap=$("$bin/orders" -job join -records "$n" -backend heap -incremental)
+    heap=$("$bin/orders" -job join -records "$n" -backend heap)
     for share; do
       memory=$(($(anchor state <<< "$heap") * share / 100))
       weir=$("$bin/orders" -job join -records "$n" -memory "${memory}mb")

@@ -10,7 +10,7 @@
 compare_cores() { # [JOB ...]
   local job events=${RECORDS:-6000000}
   local cores=${CORES:-$(nproc 2> /dev/null || getconf _NPROCESSORS_ONLN)}
-  local flags=(-scale -p "$cores" -rounds "${PAIRS:-3}" -backend heap -incremental)
+  local flags=(-scale -p "$cores" -rounds "${PAIRS:-3}" -backend heap)
   [ $# -gt 0 ] || set -- totals events
   for job; do
     [[ $job == @(totals|events) ]] || { echo "unknown job $job; use totals or events" >&2; exit 2; }

@@ -16,7 +16,7 @@ compare_events() { # [BACKEND ...]
     rm -rf "$bin/flink"
     for backend; do
       before=$(broker_ms)
-      weir=$("$bin/events" "${input[@]}" -servers "$KAFKA" -backend "$backend" -incremental)
+      weir=$("$bin/events" "${input[@]}" -servers "$KAFKA" -backend "$backend")
       [[ $weir == *"rows=$(anchor rows <<< "$flink") sum=$(anchor sum <<< "$flink") "* ]] || { echo "the results differ: Flink $flink, Weir $weir" >&2; return 1; }
       awk -v b="$backend" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" \
         -v fc="$(anchor cpu <<< "$flink")" -v wc="$(anchor cpu <<< "$weir")" -v bc="$((($(broker_ms) - before) * 1000000 / n))" \

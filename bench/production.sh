@@ -49,16 +49,16 @@ run_weir() { # JOB RECORDS KEYS
   case $1 in
     tumbling* | profile | bigmap) flags=(-checkpoint-interval 5s) ;;
     kafka-*)                      flags=(-bootstrap-servers "$KAFKA") ;;
-    *) "$bin/orders" -job "$1" -records "$2" -keys "$3" -backend heap -incremental; return ;;
+    *) "$bin/orders" -job "$1" -records "$2" -keys "$3" -backend heap; return ;;
   esac
-  result=$("$bin/rate" -job "${1%-1000}" -records "$2" -keys "$3" -parallelism 2 -incremental "${flags[@]}" -json | tail -1) || return
+  result=$("$bin/rate" -job "${1%-1000}" -records "$2" -keys "$3" -parallelism 2 "${flags[@]}" -json | tail -1) || return
   echo "rss=$(($(json peak_rss_bytes <<< "$result") >> 20)) rate=$(json records_per_second <<< "$result")"
 }
 
 # generator_rate prints the rate of a job's generator alone, or 0 if the job does not read orders.
 generator_rate() { # JOB KEYS
   [[ $1 != @(tumbling*|profile|bigmap|kafka-*) ]] || { echo 0; return; }
-  "$bin/orders" -job generator -records 30000000 -keys "$2" -backend heap -incremental | anchor rate
+  "$bin/orders" -job generator -records 30000000 -keys "$2" -backend heap | anchor rate
 }
 
 production_row() { # JOB

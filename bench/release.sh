@@ -3,9 +3,10 @@
 # change to a benchmark does not pass for a change to Weir.
 #
 # The jobs are those of orders on heap, index-lsm (index on lsm with 256 MB), and the pipeline on each backend (events
-# and events-lsm). All take incremental checkpoints, as the files in deploy/ do. Only the pipeline needs Java, for its
-# broker. Each job runs in PAIRS pairs (default 3). The table has the median ratio of the working tree to COMMIT and the
-# range of the ratios, so a ratio above 1 is a loss. The command fails if the results of a pair differ.
+# and events-lsm). The other commit is told to take incremental checkpoints, which older ones do not by default.
+# Only the pipeline needs Java, for its broker. Each job runs in PAIRS pairs (default 3). The table has the median ratio of
+# the working tree to COMMIT and the range of the ratios, so a ratio above 1 is a loss. The command fails if the results
+# of a pair differ.
 
 release_jobs=(totals totals-context reduce buffer sessions index pattern join ahead catch-up index-lsm events events-lsm)
 
@@ -53,11 +54,12 @@ prepare_release_job() { # JOB RECORDS
 # run_side runs a job with the programs whose names end in SUFFIX.
 run_side() { # SUFFIX JOB RECORDS KEYS
   local backend=heap
+  [ -z "$1" ] || local -x WEIR_EXECUTION_CHECKPOINTING_INCREMENTAL=true
   [[ $2 != *-lsm ]] || backend=lsm
   if [[ $2 == events* ]]; then
-    "$bin/events$1" -n "$3" -servers "$KAFKA" -backend "$backend" -incremental
+    "$bin/events$1" -n "$3" -servers "$KAFKA" -backend "$backend"
   else
-    "$bin/orders$1" -job "${2%-lsm}" -records "$3" -keys "$4" -backend "$backend" -incremental
+    "$bin/orders$1" -job "${2%-lsm}" -records "$3" -keys "$4" -backend "$backend"
   fi
 }
 

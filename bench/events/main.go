@@ -23,7 +23,6 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -36,10 +35,10 @@ import (
 )
 
 type options struct {
-	load, incremental, localCopy, scale bool
-	events, parallelism, rounds         int
-	servers, backend, memory, profile   string
-	format, codec                       string
+	load, localCopy, scale            bool
+	events, parallelism, rounds       int
+	servers, backend, memory, profile string
+	format, codec                     string
 }
 
 func main() {
@@ -56,7 +55,6 @@ func main() {
 	flag.StringVar(&o.codec, "codec", "vtprotobuf", "code that handles Protobuf: vtprotobuf or library")
 	flag.StringVar(&o.backend, "backend", "heap", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
-	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints on heap too")
 	flag.BoolVar(&o.localCopy, "local-copy", false, "keep a local copy of the newest checkpoint")
 	flag.IntVar(&o.parallelism, "p", 2, "parallelism")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
@@ -122,7 +120,7 @@ func measure(ctx context.Context, o options, p *pipeline, chosen variant) error 
 	defer os.RemoveAll(dir)
 	settings := []runner.Option{
 		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
-		runner.WithOption("execution.checkpointing.incremental", strconv.FormatBool(o.incremental || o.backend == "lsm")),
+		runner.WithEnvironment(os.Environ()), // release.sh configures another commit in this way.
 		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"),
 	}
 	if o.localCopy {

@@ -72,7 +72,7 @@ func (b *bench) measureEvents(ctx context.Context, engine string, events int) (f
 	if engine == onFlink {
 		args = []string{
 			"--in", "events-" + n, "--out", prefix, "--servers", b.brokers, "--parallelism", strconv.Itoa(parallelism),
-			"--checkpoint-dir", dir, "--checkpoint-interval", "10s", "-Dexecution.checkpointing.incremental=true",
+			"--checkpoint-dir", dir, "--checkpoint-interval", "10s",
 		}
 	}
 	first, err := takeSample(b.cluster.pids)

@@ -32,7 +32,7 @@ type options struct {
 	share                         int64
 	interval, limit, lead         time.Duration
 	rounds                        int
-	incremental, restart, scale   bool
+	restart, scale                bool
 }
 
 func main() {
@@ -45,7 +45,6 @@ func main() {
 	flag.Int64Var(&o.share, "share", 0, "set -memory to this `percentage` of the job's state, which a first run on heap measures")
 	flag.DurationVar(&o.lead, "lead", 10*time.Minute, "in ahead and catch-up: the event time by which the payments are ahead")
 	flag.DurationVar(&o.interval, "checkpoint-interval", 5*time.Second, "time between checkpoints")
-	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints of the heap backend, as the files in deploy/ do")
 	flag.BoolVar(&o.restart, "restart", false, "restart the job halfway, and compare the rates before and after")
 	flag.DurationVar(&o.limit, "limit", 15*time.Minute, "cancel the job after this time, and report the rate so far")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
@@ -99,7 +98,7 @@ func build(o options, dir string, generate func(int64) order, sum *atomic.Int64)
 	return func(j *stream.Job) {
 		j.Parallelism(int(o.parallelism))
 		j.StateBackend(stream.StateBackend(o.backend))
-		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Incremental: o.incremental})
+		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints"})
 		s := stream.From(j, "source", datagen.Source(o.records, generate), sourceTime(o.job))
 		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
 	}
@@ -108,6 +107,7 @@ func build(o options, dir string, generate func(int64) order, sum *atomic.Int64)
 func runnerOptions(o options, dir string) []runner.Option {
 	return []runner.Option{
 		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
+		runner.WithEnvironment(os.Environ()), // release.sh configures another commit in this way.
 		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"),
 		// As an option, and unlike in code, an interval of 0 turns periodic checkpoints off.
 		runner.WithOption("execution.checkpointing.interval", strconv.FormatInt(o.interval.Milliseconds(), 10)),

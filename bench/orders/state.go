@@ -52,7 +52,7 @@ func measureState() (mb int64, err error) {
 		return 0, err
 	}
 	cmd := exec.Command(executable,
-		append(os.Args[1:], "-share=0", "-restart=false", "-backend=heap", "-incremental", "-cpuprofile=")...)
+		append(os.Args[1:], "-share=0", "-restart=false", "-backend=heap", "-cpuprofile=")...)
 	cmd.Stderr = os.Stderr
 	line, err := cmd.Output()
 	if err != nil {

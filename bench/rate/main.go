@@ -30,7 +30,6 @@ type flags struct {
 	job, dist, dir, cpuProfile string
 	backend, contention        string
 	records, keys, memory      int64
-	incremental                bool
 	perMilli                   int64
 	parallelism, valueBytes    int
 	fill, sum                  bool
@@ -54,7 +53,6 @@ func main() {
 	flag.BoolVar(&f.sum, "sum", false, "profile and tumbling: add the sum of all results to the output of -json")
 	flag.IntVar(&f.valueBytes, "value-bytes", 8, "size of the keyed job's state value: 8 or 100")
 	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "time between checkpoints (default: none; for Kafka jobs 1s, or 970ms with -rate)")
-	flag.BoolVar(&f.incremental, "incremental", false, "take incremental checkpoints of the heap backend, as the files in deploy/ do")
 	flag.StringVar(&f.dir, "checkpoint-dir", "", "checkpoint directory (default: a temporary directory)")
 	flag.StringVar(&f.backend, "backend", "heap", "state backend: heap or lsm")
 	flag.Func("memory", "memory of the lsm backend, in `bytes` or with a unit, such as 2GB (default: 40 % of the available memory)", func(s string) (err error) {
@@ -266,7 +264,7 @@ func options(f flags) (local.Options, func() []checkpointResult, func(), error) 
 			dir, cleanup = tmp, func() { os.RemoveAll(tmp) }
 		}
 		// The timeout is shorter than the transaction timeout of the Kafka jobs.
-		o.Checkpoint = checkpoint.Options{Interval: f.interval, Dir: dir, Timeout: 5 * time.Minute, Incremental: f.incremental}
+		o.Checkpoint = checkpoint.Options{Interval: f.interval, Dir: dir, Timeout: 5 * time.Minute, Incremental: true}
 	}
 	return o, list, cleanup, nil
 }

@@ -78,7 +78,7 @@ func (f *flags) whyIgnored(name string, isKafka bool) string {
 		return unless(f.job == "keyed", "it is for keyed")
 	case name == "memory":
 		return unless(f.backend == "lsm", "it is for -backend lsm")
-	case name == "checkpoint-dir", name == "incremental":
+	case name == "checkpoint-dir":
 		return unless(isKafka || f.scale || f.interval > 0, "without -checkpoint-interval there are no checkpoints")
 	}
 	return ""

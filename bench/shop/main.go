@@ -54,14 +54,14 @@ func main() {
 	flag.BoolVar(&s.analytics, "analytics", false, "add five reports that share the largest table or use a total")
 	flag.DurationVar(&s.idle, "idle", 10*time.Second, "without -life: how long the job runs after its load, with a checkpoint every second")
 	flag.StringVar(&s.dir, "dir", "", "checkpoint directory, which is kept; the default is a temporary one")
-	flag.BoolVar(&s.life, "life", false, "measure the life cycle, by default with incremental checkpoints")
+	flag.BoolVar(&s.life, "life", false, "measure the life cycle")
 	flag.Int64Var(&s.checkpoints, "checkpoints", 30, "with -life: number of checkpoints in the phase changes")
 	flag.Int64Var(&s.changes, "changes", 10, "with -life: number of changes before each checkpoint")
 	flag.StringVar(&s.until, "until", "fresh", "with -life: the last `phase`: changes, restart, deployment or fresh")
 	flag.StringVar(&s.profiles, "profiles", "", "with -life: `directory` for the profiles PHASE.cpu and PHASE.heap")
 	flag.BoolVar(&s.contention, "contention", false, "with -profiles: also write PHASE.mutex and PHASE.block, which costs CPU time")
 	s.child = os.Getenv(phaseVariable)
-	flag.Func("D", "configuration `key=value`, such as execution.checkpointing.incremental=true", func(option string) error {
+	flag.Func("D", "configuration `key=value`, such as execution.checkpointing.incremental=false", func(option string) error {
 		key, value, _ := strings.Cut(option, "=")
 		s.options = append(s.options, runner.WithOption(key, value))
 		return nil

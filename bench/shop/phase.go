@@ -74,7 +74,7 @@ func (c *child) phase(ctx context.Context, name string, checkpoints, changes int
 		began := cpuTime()
 		if c.job == nil {
 			// Periodic checkpoints would count as the cost of changes.
-			options := checkpoint.Options{Dir: c.dir, Interval: 24 * time.Hour, Incremental: true}
+			options := checkpoint.Options{Dir: c.dir, Interval: 24 * time.Hour}
 			if c.job, err = start(ctx, c.settings, options, c.earlier*c.changes, c.fee); err != nil {
 				return err
 			}

@@ -28,9 +28,8 @@ type event struct {
 }
 
 var (
-	accounts    = flag.Int("accounts", 100_000, "keys of the job, which all exist before the measurement")
-	duration    = flag.Duration("duration", 5*time.Second, "time for each number of senders")
-	incremental = flag.Bool("incremental", true, "take incremental checkpoints")
+	accounts = flag.Int("accounts", 100_000, "keys of the job, which all exist before the measurement")
+	duration = flag.Duration("duration", 5*time.Second, "time for each number of senders")
 )
 
 func main() {
@@ -50,7 +49,7 @@ func run(ctx context.Context) (err error) {
 	source := funcsource.New[event]()
 	job, err := runner.Start(ctx, "send", func(j *stream.Job) {
 		j.Parallelism(2)
-		j.Checkpoints(checkpoint.Options{Dir: dir, Interval: time.Minute, Incremental: *incremental})
+		j.Checkpoints(checkpoint.Options{Dir: dir, Interval: time.Minute})
 		byAccount := stream.KeyBy(stream.From(j, "events", source), func(e event) string { return e.Account })
 		totals := stream.Reduce(byAccount, "totals", func(a, b event) event { return event{a.Account, a.Cents + b.Cents} })
 		stream.To(totals, "out", connector.Discard[event]())

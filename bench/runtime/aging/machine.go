@@ -45,7 +45,6 @@ func (m *machine) start(ctx context.Context, interval time.Duration) (stop func(
 		runner.WithOption("state.backend.lsm.memory", m.memory),
 		runner.WithOption("state.backend.lsm.dir", filepath.Join(m.local, "lsm")),
 		runner.WithOption("execution.checkpointing.local-copy-dir", filepath.Join(m.local, "copy")),
-		runner.WithOption("execution.checkpointing.incremental", "true"),
 		runner.WithOption("execution.checkpointing.dir", "remote://bucket/checkpoints"),
 		runner.WithOption("execution.checkpointing.interval", fmt.Sprint(interval.Milliseconds(), "ms")),
 		runner.WithOption("restart-strategy.type", "fixed-delay"),

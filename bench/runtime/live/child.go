@@ -41,7 +41,6 @@ func runChild(ctx context.Context, s settings) error {
 func runWeir(ctx context.Context, s settings) error {
 	options := []runner.Option{
 		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
-		runner.WithOption("execution.checkpointing.incremental", "true"),
 		runner.WithOption("restart-strategy.type", "none"),
 		runner.WithOption("state.backend.lsm.memory", "256mb"),
 		runner.WithOption("state.backend.lsm.dir", filepath.Join(s.dir, "lsm")),

@@ -72,7 +72,7 @@ func (b *benchmark) run(ctx context.Context) error {
 		job, err := runner.Start(ctx, "views-"+b.backend, func(j *stream.Job) {
 			j.Parallelism(2)
 			j.StateBackend(stream.StateBackend(b.backend))
-			j.Checkpoints(checkpoint.Options{Dir: dir, Interval: 5 * time.Second, Incremental: true})
+			j.Checkpoints(checkpoint.Options{Dir: dir, Interval: 5 * time.Second})
 			table.Serve(postgres.Table[int64, order](postgres.Open(j, "db", postgres.URL(b.url)), "orders"), "view", b.view)
 		})
 		if err != nil {
