@@ -74,12 +74,12 @@ type Options struct {
 	Retained int
 	// Retention defaults to RetainAlways.
 	Retention Retention
-	// Incremental makes checkpoints of in-memory keyed state write only the changes since the
-	// previous checkpoint. From time to time they also rewrite part of the unchanged state, which
-	// bounds how much a restore has to read. It needs 8 bytes of memory per key and operator.
-	// The lsm backend writes only changes even without this option. With either backend, interval
-	// joins, tumbling windows and patterns may write their whole state while much of it changes.
-	// Savepoints are never incremental.
+	// Incremental makes checkpoints write only the changes since the previous checkpoint, unless most keys have
+	// changed. From time to time they also rewrite part of the unchanged state, which bounds how much a restore has to
+	// read. Savepoints are never incremental.
+	//
+	// Package runner takes incremental checkpoints by default. There, true only overrules a file or a variable that
+	// sets execution.checkpointing.incremental to false.
 	Incremental bool
 	// EraseWithin bounds how long a value of state that was cleared or overwritten, or that has expired, stays in
 	// checkpoints, their local copy and the files of the lsm backend. It is gone with the first checkpoint that

@@ -4,7 +4,6 @@ package funcsource_test
 
 import (
 	"log/slog"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -17,40 +16,19 @@ import (
 )
 
 // logOfSends returns the log of a job that receives the records 0 to n-1, each with a checkpoint of its own.
-func logOfSends(t *testing.T, n int, build func(stream.Stream[int]), opts ...runner.Option) string {
+func logOfSends(t *testing.T, n int, build func(stream.Stream[int])) string {
 	var log strings.Builder
 	source := funcsource.New[int]()
 	h, err := runner.Start(t.Context(), "sends", func(j *stream.Job) {
 		j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), Interval: never})
 		build(stream.From(j, "in", source))
-	}, append(opts, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))...)
+	}, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
 	want(t, "the error of Start", err, nil)
 	for i := range n {
 		want(t, "the error of Send", sendWhenReady(h, source, i), nil)
 	}
 	want(t, "the error of Stop", h.Stop(t.Context()), nil)
 	return log.String()
-}
-
-func TestWarningOfFullCheckpoints(t *testing.T) {
-	for name, c := range map[string]struct {
-		bytes, warnings int
-		key, value      string
-	}{
-		"large state": {5 << 20, 1, "state.backend.type", "heap"},
-		"small state": {1 << 10, 0, "state.backend.type", "heap"},
-		"incremental": {5 << 20, 0, "execution.checkpointing.incremental", "true"},
-		"lsm":         {5 << 20, 0, "state.backend.type", "lsm"},
-	} {
-		noise := make([]byte, c.bytes)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // It never fails.
-		log := logOfSends(t, 3, func(in stream.Stream[int]) {
-			values := stream.KeyBy(stream.Map(in, func(int) string { return string(noise) }), func(string) int { return 0 })
-			first := stream.Reduce(values, "first", func(a, _ string) string { return a })
-			stream.Print(stream.Filter(first, func(string) bool { return false }), "none")
-		}, runner.WithOption(c.key, c.value))
-		want(t, name+": the number of warnings", strings.Count(log, "each checkpoint writes all state"), c.warnings)
-	}
 }
 
 func TestWarningOfTinyFiles(t *testing.T) {

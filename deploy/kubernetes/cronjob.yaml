@@ -39,7 +39,6 @@ spec:
                 - --until-caught-up
                 - --checkpoint-dir=/var/lib/visits/checkpoints
                 - --checkpoint-interval=1m
-                - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
                 - --parallelism=2 # The default is the CPU limit or, without one, all CPUs of the node.
                 - --http=off
                 - --log-format=json

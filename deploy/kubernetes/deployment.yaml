@@ -47,7 +47,6 @@ spec:
             - --checkpoint-dir=s3://my-bucket/weir
             - --state-backend=lsm
             - --checkpoint-interval=10s
-            - -Dexecution.checkpointing.incremental=true # The heap backend then also writes only the changes.
             - --parallelism=2 # The default is the CPU limit or, without one, all CPUs of the node.
             - --http=127.0.0.1:8081 # Reachable only through kubectl port-forward.
             - --metrics=0.0.0.0:9464

@@ -75,7 +75,6 @@ spec:
     upgradeMode: savepoint
     args:
       - --checkpoint-interval=30s
-      - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
       - -Dexecution.checkpointing.local-copy-dir=/var/cache/visits/copy # A restart reads the state from there.
       - -Dstate.backend.lsm.dir=/var/cache/visits/lsm
       # - -Dpostgres.url-file=/etc/visits/postgres-url

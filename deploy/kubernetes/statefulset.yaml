@@ -37,7 +37,6 @@ spec:
             - run
             - --checkpoint-dir=/var/lib/visits/checkpoints
             - --checkpoint-interval=10s
-            - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
             - --parallelism=2 # The default is the CPU limit or, without one, all CPUs of the node.
             - --http=127.0.0.1:8081 # Reachable only through kubectl port-forward.
             - --metrics=0.0.0.0:9464

@@ -40,7 +40,7 @@ func newService() service { return service{funcsource.New[event](), table.NewVie
 
 func (s service) build(j *stream.Job) {
 	// Senders request their own checkpoints, and few keys change between two of them.
-	j.Checkpoints(checkpoint.Options{Interval: time.Minute, Incremental: true})
+	j.Checkpoints(checkpoint.Options{Interval: time.Minute})
 	byID := func(e event) string { return e.ID }
 	byAccount := func(e event) string { return e.Account }
 

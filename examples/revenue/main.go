@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/postgres"
@@ -76,7 +75,6 @@ func read(j *stream.Job, url string) (table.Table[key, customer], table.Table[ke
 }
 
 func build(j *stream.Job, url string, view *table.View[string, revenue]) {
-	j.Checkpoints(checkpoint.Options{Incremental: true}) // Few rows change between two checkpoints.
 	customers, orders := read(j, url)
 	sales := table.JoinOn(orders, customers, "sales", order.customer, func(o order, c customer) sale {
 		return sale{c.Region, o.Cents}

@@ -45,7 +45,7 @@ const (
 var failed = stream.NewTag[stream.AsyncFailure[message]]("failed")
 
 func build(job *stream.Job, servers client) {
-	job.Checkpoints(checkpoint.Options{Interval: time.Second, Incremental: true})
+	job.Checkpoints(checkpoint.Options{Interval: time.Second})
 	keys, values := codec.String(), codec.JSON[event]()
 
 	// The first run continues where the group's consumers have stopped. Later runs resume from a checkpoint.

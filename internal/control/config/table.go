@@ -166,8 +166,8 @@ var options = append([]*Option{
 		Help: "Maximum number of checkpoints in progress at the same time. Savepoints may exceed it."},
 	{Key: CheckpointTolerable, Kind: tolerable(), Default: "0",
 		Help: "Number of consecutive checkpoints that may fail with storage errors or timeouts before the job fails."},
-	{Key: CheckpointIncremental, Kind: boolean(), Default: "false", Old: []string{"state.backend.incremental"},
-		Help: "With the heap backend, write only the changes since the previous checkpoint. This costs 8 bytes of memory per key. The lsm backend writes only changes even without this option. With either backend, interval joins, tumbling windows and patterns may write their whole state while much of it changes."},
+	{Key: CheckpointIncremental, Kind: boolean(), Default: "true", Old: []string{"state.backend.incremental"},
+		Help: "Write only the changes since the previous checkpoint, unless most keys have changed. This costs up to 8 bytes of memory per key. With false, each checkpoint of the heap backend writes all state into its own folder. The lsm backend ignores false."},
 	{Key: LocalCopyDir, Kind: localDir(), DefaultText: "no local copy",
 		Help: "Local directory for a copy of the newest checkpoint. A restart on this machine reads only what the copy " +
 			"lacks, and a standby keeps its copy up to date. Jobs and processes may share the directory."},

@@ -31,11 +31,6 @@ const (
 	slowOpen = time.Minute
 	// A database's retained log is a warning from largeWAL bytes on, or from half of its limit if it has one.
 	largeWAL = 4 << 30
-	// State counts as unchanged if each of the last unchangedCheckpoints checkpoints has written at least
-	// unchangedBytes again, and these are at least unchangedShare of its size.
-	unchangedCheckpoints = 5
-	unchangedBytes       = 1 << 20
-	unchangedShare       = 0.75
 )
 
 // facts is the input of the diagnosis.
@@ -75,7 +70,7 @@ func (f *facts) diagnose() {
 			f.records(failedRule, unmatchedRule),
 			f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
 			f.retainedWAL(), waitingOtherwise, f.records(lateRule, skippedRule), f.timesAhead(), f.partnerlessJoins(),
-			f.missingResults(), f.unchangedState())
+			f.missingResults())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:
@@ -96,7 +91,6 @@ func (f *facts) diagnose() {
 // remarks are the rules whose findings at the level info leave a job healthy.
 var remarks = []string{
 	"restarted", "input-ahead", "late-records", "skipped-records", "time-ahead", "no-partner", "no-results",
-	"unchanged-state",
 }
 
 func (f *facts) regions() []rest.Finding {

@@ -84,24 +84,3 @@ func (f *facts) overdueCheckpoint() []rest.Finding {
 		Advice: "Checkpoints pause while commits are slow, or too many are outstanding. Check the systems that the sinks commit to.",
 	}}
 }
-
-// unchangedState advises incremental checkpoints if full checkpoints keep writing the same state.
-func (f *facts) unchangedState() []rest.Finding {
-	var recent []coord.Notice
-	for _, n := range slices.Backward(f.snapshots) {
-		if n.Kind == snapshot.Savepoint || n.Err != nil {
-			continue
-		}
-		if n.Unchanged < unchangedBytes || float64(n.Unchanged) < unchangedShare*float64(n.Bytes) {
-			return nil
-		}
-		if recent = append(recent, n); len(recent) == unchangedCheckpoints {
-			return []rest.Finding{{
-				Level: rest.LevelInfo, Rule: "unchanged-state",
-				Summary: fmt.Sprintf("Rewriting unchanged state: each checkpoint writes %s again; execution.checkpointing.incremental avoids that", humanize.BinarySize(recent[0].Unchanged)),
-				Advice:  "With execution.checkpointing.incremental=true, a checkpoint writes only the changes and refers to the files of earlier checkpoints for the rest.",
-			}}
-		}
-	}
-	return nil
-}

@@ -2,7 +2,6 @@ package observe
 
 import (
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -201,23 +200,4 @@ func TestRetainedWALIsAWarning(t *testing.T) {
 	m.SetGauge(stage.GaugeID{Name: health.WALLimitGauge}, 2<<30)
 	f.run(1, second{})
 	f.wantHealth("retained-wal", "Retaining WAL: the database keeps 1.0 GiB for `"+source+"`, and invalidates the slot at 2.0 GiB")
-}
-
-func TestUnchangedStateIsAdviceForAHealthyJob(t *testing.T) {
-	for _, tc := range []struct {
-		checkpoints      int
-		bytes, unchanged int64
-		advised          bool
-	}{{5, 4 << 20, 3 << 20, true}, {4, 4 << 20, 4 << 20, false}, {5, 4 << 20, 2 << 20, false}, {5, 1 << 19, 1 << 19, false}} {
-		f := newFixture(t)
-		f.run(6, steady)
-		for id := range tc.checkpoints {
-			f.SnapshotEnded(coord.Notice{ID: int64(id), Kind: snapshot.Checkpoint, Triggered: f.clock.UnixMilli(), Bytes: tc.bytes, Unchanged: tc.unchanged})
-		}
-		r := f.Report()
-		advised := len(r.Findings) == 1 && strings.Contains(r.Findings[0].Summary, "execution.checkpointing.incremental")
-		if r.Health.Rule != "healthy" || advised != tc.advised {
-			t.Errorf("%+v: %+v, %+v", tc, r.Health, r.Findings)
-		}
-	}
 }

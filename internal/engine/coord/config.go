@@ -98,10 +98,6 @@ type Notice struct {
 	// Bytes is the number of bytes that the tasks wrote. FullBytes also counts the files of earlier
 	// checkpoints that the snapshot refers to.
 	Bytes, FullBytes int64
-	// Unchanged is the sum of the tasks' Ack.Unchanged.
-	Unchanged int64
-	// WholeBytes is the part of Bytes that holds keyed state in a format without deltas.
-	WholeBytes int64
 	// Native is true if a savepoint was requested in the state backend's native format.
 	Native bool
 	// AsyncNanos is the sum of the tasks' Ack.AsyncNanos, and BarrierNanos is the maximum of their
@@ -125,9 +121,8 @@ type Ack struct {
 	Files []snapshot.File
 	// Packed is the content of the new files that are in packs. The coordinator stores the packs.
 	Packed []snapshot.Packed
-	// Bytes is the size of the files that were written or packed for this snapshot. Unchanged is a
-	// lower bound for the part of it that an incremental checkpoint would have saved.
-	Bytes, Unchanged int64
+	// Bytes is the size of the files that were written or packed for this snapshot.
+	Bytes int64
 	// OperatorBytes divides the data file that the task's operators share, by operator id.
 	OperatorBytes map[string]int64
 	// AsyncNanos is the time spent encoding and writing, and BarrierNanos is the time spent

@@ -173,7 +173,7 @@ func (b *barrier) notice(now int64) Notice {
 	return Notice{
 		ID: b.ID, Kind: b.Kind, Native: b.Native, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),
 		Duration: time.Duration(now-b.Triggered) * time.Millisecond, Stages: p.stages,
-		Bytes: p.bytes, FullBytes: p.fullBytes, WholeBytes: p.wholeBytes, Unchanged: p.unchanged,
+		Bytes: p.bytes, FullBytes: p.fullBytes,
 		AsyncNanos: p.asyncNanos, BarrierNanos: p.barrierNanos,
 	}
 }

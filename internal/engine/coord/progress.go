@@ -24,7 +24,7 @@ type progress struct {
 	// counted holds the files in fullBytes and stateBytes. Subtasks may share a file after rescaling.
 	counted map[string]bool
 	// These fields are as in Notice.
-	bytes, fullBytes, wholeBytes, unchanged, asyncNanos, barrierNanos int64
+	bytes, fullBytes, asyncNanos, barrierNanos int64
 }
 
 // add adds an acknowledgement that has arrived at the given time after the trigger.
@@ -40,7 +40,6 @@ func (p *progress) add(a Ack, after time.Duration) {
 	s.Wait = max(after-s.Freeze-s.Write, 0)
 	p.stages[a.Task.Stage] = s
 	p.bytes += a.Bytes
-	p.unchanged += a.Unchanged
 	p.asyncNanos += a.AsyncNanos
 	p.barrierNanos = max(p.barrierNanos, a.BarrierNanos)
 
@@ -54,7 +53,6 @@ func (p *progress) add(a Ack, after time.Duration) {
 	for _, op := range a.Operators {
 		if n := a.OperatorBytes[op.ID]; n > 0 { // The rest of the file counts for its first operator.
 			p.stateBytes[op.ID] += n
-			p.wholeBytes += n
 			sizes[op.Subtasks[0].File] -= n
 		}
 	}

@@ -2,7 +2,6 @@ package master
 
 import (
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -19,23 +18,12 @@ func (e *enumerator) declareAcknowledgments() {
 	}
 }
 
-// costlyCheckpoint is the size in bytes from which a full checkpoint noticeably delays an acknowledgment.
-const costlyCheckpoint = 4 << 20
-
 // requestCheckpoint implements connector.RequestCheckpoint.
 func (m *Master) requestCheckpoint(e *enumerator) {
-	defer m.coordinator.WantCheckpoint()
-	if !e.acknowledges.Load() {
-		return
+	if e.acknowledges.Load() {
+		m.requests.Add(1)
 	}
-	m.requests.Add(1)
-	if m.cfg.Checkpoint.Incremental {
-		return
-	}
-	if last := m.coordinator.Status().Last; last != nil && last.Kind == snapshot.Checkpoint && last.WholeBytes >= costlyCheckpoint {
-		health.WarnOnce(e.ctx, "this source requests a checkpoint whenever a record waits, and each checkpoint writes all state, which has exceeded "+
-			humanize.BinarySize(costlyCheckpoint)+": set execution.checkpointing.incremental=true to write only the changes")
-	}
+	m.coordinator.WantCheckpoint()
 }
 
 // acknowledgments returns the mark of the source in a snapshot.

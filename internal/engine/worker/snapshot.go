@@ -114,10 +114,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	}
 	measure := func(file *snapshot.FileWriter) {
 		ack.OperatorBytes = map[string]int64{}
-		file.EachPart(func(operator string, size int64, _ uint32) { ack.OperatorBytes[operator] += size })
-		if share && !s.worker.cfg.Checkpoint.Incremental {
-			ack.Unchanged = s.files.unchangedBytes(file, parts)
-		}
+		file.EachPart(func(operator string, size int64) { ack.OperatorBytes[operator] += size })
 	}
 	defer s.worker.writes.await(ctx)()
 	rest, err := storeParts(ctx, b, up, parts, ack.Operators)

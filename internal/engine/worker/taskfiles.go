@@ -20,8 +20,6 @@ type taskFiles struct {
 	aborted []int64
 	// running holds the calls of untilAborted that are in progress, with their snapshot IDs.
 	running map[*context.CancelCauseFunc]int64
-	// sums are the sorted checksums of the parts of the last data file; see unchangedBytes.
-	sums []uint32
 }
 
 // abortedKept bounds taskFiles.aborted. Forgetting an ID costs only work: the files

@@ -55,6 +55,7 @@ type ChainPart interface {
 	CanEncodeDelta(since uint32) bool
 	Unchanged(since uint32) bool
 	HasPatches() bool
+	ChangedShare(since uint32) (share float64, keys int64)
 	EncodeGroup(g int, w GroupWriter) error
 	EncodeDelta(since uint32, g int, w GroupWriter) error
 	Completed(number uint32)
@@ -89,10 +90,13 @@ func (c *Chain) setRestoredTimes(times []int64) {
 	}
 }
 
-// Store writes an operator's state through up, as a delta if possible, and records the files of the
+// Store writes an operator's state through up, as a delta if that is possible and smaller, and records the files of the
 // chain in sub.
 func (c *Chain) Store(ctx context.Context, p ChainPart, up *snapshot.Upload, sub *snapshot.Subtask) error {
 	prev := c.last(p, up)
+	if prev != nil && prev.gainsNothing(p) {
+		prev = nil
+	}
 	next, err := prev.write(ctx, p, up)
 	if err != nil {
 		return err

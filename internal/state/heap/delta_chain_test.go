@@ -214,6 +214,25 @@ func TestChainWithSmallState(t *testing.T) {
 	}
 }
 
+// A delta of all keys would have each key twice.
+func TestChainNeverWritesMuchMoreThanAllState(t *testing.T) {
+	r, rng := newChainRig(t), rand.New(rand.NewPCG(3, 4))
+	keys := make([]int64, 20_000)
+	for i := range keys {
+		keys[i] = rng.Int64()
+	}
+	r.set(rng, keys...)
+	full := r.checkpoint(true).bytes
+	for _, percent := range []int{100, 5, 100, 80, 20} {
+		r.set(rng, keys[:len(keys)*percent/100]...)
+		s := r.checkpoint(true)
+		if isFull := len(s.files) == 1; isFull != (percent >= 80) || s.bytes > full+full/20 {
+			t.Errorf("after a change of %d %%, the checkpoint has %d files and writes %d of %d bytes", percent, len(s.files), s.bytes, full)
+		}
+		r.holds(s)
+	}
+}
+
 // Nothing is written if nothing has changed, and the changes of a failed checkpoint are in the next
 // checkpoint.
 func TestChainWithoutChanges(t *testing.T) {

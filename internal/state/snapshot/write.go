@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"runtime"
 	"slices"
@@ -48,8 +47,6 @@ type GroupWriter struct {
 type part struct {
 	operator string
 	offset   int64
-	// sum is a checksum of the part's chunks. It is not stored.
-	sum uint32
 }
 
 // NewGroupWriter starts a standalone payload for key group g in w. Call Close to finish it.
@@ -222,8 +219,6 @@ func (g *GroupWriter) chunk(raw []byte) {
 	binary.LittleEndian.PutUint32(head[1:], uint32(len(raw)))
 	binary.LittleEndian.PutUint32(head[5:], uint32(used))
 	binary.LittleEndian.PutUint32(head[9:], checksum(head[:9], stored))
-	last := &g.parts[len(g.parts)-1]
-	last.sum = crc32.Update(last.sum, castagnoli, head)
 	g.out.buf = out[:at+chunkHeaderSize+used]
 	g.out.size += int64(chunkHeaderSize + used)
 	g.rawTotal += uint64(len(raw))
@@ -386,12 +381,12 @@ func (f *FileWriter) EachGroup(fn func(group int, size int64)) {
 	}
 }
 
-// EachPart calls fn with the stored size and a checksum of the state of each operator in each ended key group.
-func (f *FileWriter) EachPart(fn func(operator string, size int64, sum uint32)) {
+// EachPart calls fn with the stored size of the state of each operator in each ended key group.
+func (f *FileWriter) EachPart(fn func(operator string, size int64)) {
 	for _, g := range f.groups {
 		for i, p := range g.parts {
 			at := g.partRange(i)
-			fn(p.operator, at.end-at.off, p.sum)
+			fn(p.operator, at.end-at.off)
 		}
 	}
 }

@@ -86,7 +86,6 @@ func newRig(t *testing.T, keyBytes int, options ...string) *rig {
 	r.options = append([]string{
 		"execution.checkpointing.dir=" + storageURL + checkpointFolder,
 		"execution.checkpointing.interval=24h",
-		"execution.checkpointing.incremental=true",
 		"execution.checkpointing.num-retained=1",
 		"parallelism.default=1",
 		"pipeline.max-parallelism=16",

@@ -40,7 +40,6 @@ func (x *trial) options() []runner.Option {
 		runner.WithParallelism(2),
 		runner.WithLogger(slog.New(slog.NewTextHandler(x.t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))),
 		runner.WithOption("execution.checkpointing.interval", "1h"),
-		runner.WithOption("execution.checkpointing.incremental", "true"),
 		runner.WithOption("execution.checkpointing.dir", filepath.Join(x.dir, "checkpoints")),
 	}
 }
