@@ -47,7 +47,7 @@ func TestRealMetering(t *testing.T) {
 	r := newRig(t)
 
 	r.newDeployment()
-	runs := [][]string{{"-p", "2"}, {"-p", "2"}, {"-p", "3", "-Dstate.backend.type=lsm", "-Dstate.backend.lsm.memory=4mb"}, {"-p", "16"}}
+	runs := [][]string{{"-p", "2"}, {"-p", "2"}, {"-p", "3", "-Dstate.backend.type=lsm", "-Dstate.backend.lsm.memory=24mb"}, {"-p", "16"}}
 	parts := slices.Collect(slices.Chunk(all, len(all)/len(runs)+1))
 	for i, flags := range runs {
 		r.produce(parts[i])
@@ -178,7 +178,7 @@ func (r *rig) start(flags ...string) (kill func()) {
 		"run", "--usage", r.topic + "-usage", "--plans", r.topic + "-plans", "--listen", r.address, "--checkpoint-dir", r.checkpoints,
 		"--checkpoint-interval", "200ms", "-Dkafka.bootstrap.servers=" + r.brokers,
 	}, flags)...)
-	job.Env = append(os.Environ(), asJob+"=1", "WEIR_POSTGRES_URL="+r.url, "TMPDIR="+r.TempDir())
+	job.Env = []string{asJob + "=1", "WEIR_POSTGRES_URL=" + r.url, "TMPDIR=" + r.TempDir()}
 	job.Stdout, job.Stderr = log, log
 	r.must(job.Start())
 	return func() {
