@@ -8,10 +8,13 @@ import (
 // ForgetWhen makes an operator forget the key of each record for which isRequest returns true. It is an option of
 // windows, running aggregates, Dedupe, Match and the temporal joins. A function of your own calls [Ctx.Forget] instead.
 //
-// The operator removes all state and timers of the key when the request arrives, and emits no result, retraction or
-// timeout for what it removes. The key's next record starts from scratch. A request is never late and is in no result,
-// but it needs an event time where other records do. Dedupe passes a request on, so that the next operators receive it
-// too. The others count it in forgetRequests.
+// A request does not wait for the watermark. The operator first emits the key's results that are due before the request's
+// event time, such as those of the windows that have ended, so a backlog gives the results of a live job. It then removes
+// all state and timers of the key, with no result, retraction or timeout for the rest. The key's next record starts from
+// scratch, even if its time is earlier.
+//
+// A request is never late and is in no result, but it needs an event time where other records do. Dedupe passes a
+// request on, so that the next operators receive it too. The others count it in forgetRequests.
 //
 // A temporal join takes requests on its first stream, and handles them in the order of event time like other records. A
 // request removes the versions up to its own time. LeftTemporalJoin then passes it to the join function, with nil.

@@ -66,8 +66,10 @@ func TestOneAlert(t *testing.T) {
 
 func TestErasedCustomerLeavesNoState(t *testing.T) {
 	h := start(t, invoices)
-	h.Push(event("e1", "u1", 1, march(2, 0)), usage{ID: "e2", Customer: "ann", Erase: true, Time: march(3, 0)})
-	h.Watermark(march(4, 0))
+	h.Push(event("e1", "u1", 1, march(2, 0)), event("e2", "u1", 2, march(16, 0)))
+	h.Push(usage{ID: "e3", Customer: "ann", Erase: true, Time: march(17, 0)})
+	h.Watermark(march(18, 0))
+	h.Expect(line{"ann", february, march15, "invoice", 10}) // Only the period that had ended.
 	for _, name := range []string{"versions", "records"} {
 		if keys := streamtest.Keys[string](h, name); len(keys) > 0 {
 			t.Errorf("the state %s still has %q", name, keys)

@@ -1,12 +1,11 @@
 package operator
 
 import (
-	"math"
-
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // This file removes all that an operator has for a key. A record for which the function of stream.ForgetWhen is true
@@ -103,8 +102,8 @@ func (k *Keyed) forget(request *stage.Rows) error {
 		}
 	}
 	k.Count(request, request.Times)
-	// The earliest time fires the key's overdue timers, whose results an uninterrupted advance would have emitted.
-	if err := k.BeginKeys(request.Keys, request.Hashes, []int64{math.MinInt64}); err != nil {
+	_ = k.BeginKeys(request.Keys, request.Hashes, nil) // Only timers can fail.
+	if err := k.fireBefore(request.Times[0]); err != nil {
 		return err
 	}
 	k.Seek(0)
@@ -116,4 +115,19 @@ func (k *Keyed) forget(request *stage.Rows) error {
 		k.Context.Tally(health.ForgetRequest).Add(1, nil)
 	}
 	return k.Main.Err()
+}
+
+// fireBefore lets the event time of the only bound key pass until just before a request. The key's results are then those
+// of a job whose watermark follows the input closely, also in a backlog and while its timers are overdue.
+func (k *Keyed) fireBefore(request int64) error {
+	if !k.eventTimers {
+		return nil
+	}
+	// The other keys keep their event time, and none of their windows has been removed.
+	defer func(watermark int64) { k.Watermark = watermark }(k.Watermark)
+	if k.Expiry != nil {
+		defer func(bounds snapshot.Expiry) { *k.Expiry = bounds }(*k.Expiry)
+	}
+	k.Watermark = max(k.Watermark, Shift(request, -1))
+	return k.fireOverdue([]int64{k.Watermark})
 }

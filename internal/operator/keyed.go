@@ -22,7 +22,7 @@ type Keyed struct {
 	// Cursor points to the entry of the current key. State handles are bound to it.
 	Cursor entry.Cursor
 
-	// The operator sets the following five fields no later than in DeclareStates.
+	// The operator sets the following six fields no later than in DeclareStates.
 
 	// OnTimer is called for each due timer, with the timer's key as the current key. *key is valid until the
 	// next timer. The time is in milliseconds. An error is returned to the stage as it is; see FailKey.
@@ -36,6 +36,8 @@ type Keyed struct {
 	Windowed bool
 	// Folds is true if the operator stores accumulators instead of records. It affects only speed.
 	Folds bool
+	// Expiry is nil unless the timers of a window operator note there which windows they remove.
+	Expiry *snapshot.Expiry
 	// Restorer is nil unless the operator is a Spiller that can be restored into its files. After KeepByTime, such an
 	// operator adds those files to its logs and calls FitMemory.
 	Restorer FileRestorer

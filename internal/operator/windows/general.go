@@ -49,7 +49,7 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 	}
 	o.bind(o)
 	o.declareLastRecords()
-	o.OnTimer = o.onTimer
+	o.OnTimer, o.Expiry = o.onTimer, &o.engine.Expiry.Expiry
 	o.end = inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
 	if c := o.Context; c != nil {
 		o.engine.Bind(o, o.contents, &o.Watermark, c.Restore != nil)

@@ -60,7 +60,7 @@ func (o *paneOp) DeclareStates(r *state.Registry) (_ operator.States, err error)
 	}
 	o.panes.Bind(&o.Cursor)
 	o.In[0].Receive, o.In[0].Partials = o.receive, o.receivePartials
-	o.OnTimer = o.onTimer
+	o.OnTimer, o.Expiry = o.onTimer, &o.expired.Expiry
 	o.empties = general.NewEmpties(&s.Config, r)
 	o.Folds = o.agg.coder == nil // An accumulator with pointers may store the strings of a record.
 	return o.finishStates(r, o.panes.Field(), entry.EventTime)

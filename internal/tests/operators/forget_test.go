@@ -62,6 +62,10 @@ func dedupeWith(own ...stream.Option) forgetter {
 func forgetters() map[string]forgetter {
 	late, tumbling := stream.AllowedLateness(15*ms), window.Tumbling(20*ms)
 	retract := stream.Retract(func(result string) string { return result + " retracted" })
+	overlapping := func(v rec, at time.Time) (start, end time.Time) {
+		start = at.Truncate(10 * ms)
+		return start, start.Add(millis(10 + v.Ref))
+	}
 	return map[string]forgetter{
 		"tumbling":           sumIn(tumbling),
 		"sliding":            sumIn(window.Sliding(40*ms, 2*ms), late),
@@ -72,6 +76,7 @@ func forgetters() map[string]forgetter {
 		"trigger":            sumIn(tumbling, late, stream.Trigger(window.EarlyEventTime(5*ms))),
 		"records":            recordsIn(window.Sliding(40*ms, 20*ms), late),
 		"batches":            recordsIn(window.Global(), stream.Trigger(window.BatchTrigger(5, time.Hour))),
+		"function":           sumIn(window.By(overlapping), late),
 		"dedupe":             dedupeWith(),
 		"dedupe, event time": dedupeWith(stream.DedupeInEventTime()),
 		"co-group": func(in recs, opts ...stream.Option) texts {
@@ -102,8 +107,7 @@ func forgetters() map[string]forgetter {
 	}
 }
 
-// generations is the model of ForgetWhen: after a request, the records of a key get a new key, and the results of the
-// old one no longer count.
+// generations gives the records of a key a new key after each request.
 type generations map[string]int
 
 func (g generations) current(key string) string { return fmt.Sprint(key, "#", g[key]) }
@@ -122,42 +126,61 @@ func (g generations) keep(results []string) (kept []string) {
 func TestForgottenKeyIsLikeANewKey(t *testing.T) {
 	for name, op := range forgetters() {
 		t.Run(name, func(t *testing.T) {
-			forSeeds(t, 3, func(t *testing.T, seed uint64) { compareWithNewKeys(t, rand.New(rand.NewPCG(seed, 5)), op) })
+			delay := map[string]int64{"sessions": 1}[name]
+			forSeeds(t, 3, func(t *testing.T, seed uint64) { compareWithNewJobs(t, rand.New(rand.NewPCG(seed, 5)), op, delay) })
 		})
 	}
 }
 
-func compareWithNewKeys(t *testing.T, rng *rand.Rand, op forgetter) {
+// compareWithNewJobs compares an operator with a job for each key. A request advances that job to just before its time,
+// and replaces it with a new one. delay is how far the event time of the operator is behind that of its input.
+func compareWithNewJobs(t *testing.T, rng *rand.Rand, op forgetter, delay int64) {
 	options := []streamtest.Option{streamtest.Timestamps(rec.time), streamtest.MaxParallelism(8)}
 	h := streamtest.New(t, func(in recs) texts { return op(in, stream.ForgetWhen(rec.isRequest)) }, options...)
-	model := streamtest.New(t, func(in recs) texts { return op(in) }, options...)
-	renamed := generations{}
+	watermark := int64(-1000)
+	h.Watermark(at(watermark))
+	newModel := func() *streamtest.Harness[rec, string] {
+		m := streamtest.New(t, func(in recs) texts { return op(in) }, options...)
+		m.Watermark(at(watermark))
+		return m
+	}
+	models := []*streamtest.Harness[rec, string]{newModel(), newModel(), newModel()}
 	for step := range int64(400) {
-		v := rec{Key: fmt.Sprint("k", rng.IntN(3)), Ref: rng.Int64N(4), N: step, At: step - rng.Int64N(14)}
+		key := rng.IntN(len(models))
+		v := rec{Key: fmt.Sprint("k", key), Ref: rng.Int64N(4), N: step, At: step - rng.Int64N(14)}
+		var want []string
 		switch k := rng.IntN(100); {
-		case k < 6:
-			v.Text, v.At = "forget", v.At-rng.Int64N(100)
+		case k < 5:
+			v.Text, v.At = "forget", v.At+30-rng.Int64N(60)
 			h.Push(v)
-			renamed[v.Key]++
-		case k < 82:
+			models[key].Watermark(at(max(watermark, v.At-1+delay)))
+			want, models[key] = models[key].Take(), newModel()
+		case k < 88:
 			h.Push(v)
-			v.Key = renamed.current(v.Key)
-			model.Push(v)
+			models[key].Push(v)
 		case k < 98:
-			h.Watermark(at(step - 10))
-			model.Watermark(at(step - 10))
+			watermark = step - 10
+			h.Watermark(at(watermark))
+			for _, m := range models {
+				m.Watermark(at(watermark))
+			}
 		default:
 			backend := []stream.StateBackend{stream.Heap, stream.LSM}[rng.IntN(2)]
 			h.Restore(h.Snapshot(), streamtest.Parallelism(1+rng.IntN(3)), streamtest.Backend(backend))
-			model.Restore(model.Snapshot())
 		}
-		equal(t, fmt.Sprint("the results of step ", step), sorted(h.Take()), sorted(renamed.keep(model.Take()))...)
+		for _, m := range models {
+			want = append(want, m.Take()...)
+		}
+		equal(t, fmt.Sprint("the results of step ", step), sorted(h.Take()), sorted(want)...)
 	}
-	for key := range 3 {
-		h.Push(rec{Key: fmt.Sprint("k", key), Text: "forget", At: 400})
+	for key := range models {
+		h.Push(rec{Key: fmt.Sprint("k", key), Text: "forget", At: watermark})
 	}
 	h.End()
 	h.Expect()
+	if n := h.Counter("recordsInReopenedWindows"); n != 0 {
+		t.Errorf("%d records count as reopening a window, because another key was forgotten", n)
+	}
 }
 
 // A real job aggregates before the shuffle, stores windows and waiting records by time, and has requests in the middle
@@ -167,13 +190,13 @@ func TestForgetInAJobThroughACrash(t *testing.T) {
 	renamed, generation := slices.Clone(in), generations{}
 	for i := range in {
 		if i%97 == 0 {
-			in[i].Text = "forget"
+			in[i].Text, in[i].At = "forget", 0
 			generation[in[i].Key]++
 		}
 		renamed[i].Key = generation.current(in[i].Key)
 	}
 	renamed = slices.DeleteFunc(renamed, func(v rec) bool { return v.N%97 == 0 })
-	// Without watermarks, all results come at the end, when only the last generation counts.
+	// Without watermarks, and with requests that precede all records in time, only the last generation has results.
 	items := func(records []rec) (items []jobtest.Item[rec]) {
 		for _, v := range records {
 			items = append(items, jobtest.R(v, v.At))
