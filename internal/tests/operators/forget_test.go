@@ -318,7 +318,7 @@ func TestFunctionForgetsItsKey(t *testing.T) {
 		expectOnly := func(want ...string) {
 			t.Helper()
 			for _, name := range []string{"value", "list", "entries", "sum"} {
-				equal(t, "the keys of "+name, streamtest.Keys[string](h, name), want...)
+				equal(t, "the keys of "+name, sorted(streamtest.Keys[string](h, name)), want...)
 			}
 		}
 		var records []rec
@@ -327,17 +327,20 @@ func TestFunctionForgetsItsKey(t *testing.T) {
 		}
 		h.Push(records...)
 		before := h.Snapshot()
+		for range 2 { // The second time, the state comes from the snapshot.
+			expectOnly("a", "b")
+			h.Push(rec{Key: "a", Text: "forget"})
+			h.Expect("forgot a")
+			expectOnly("b")
+			h.Restore(before)
+		}
 		h.Push(rec{Key: "a", Text: "forget"})
 		h.Expect("forgot a")
-		expectOnly("b")
 		h.Rescale(2)
 		h.Watermark(at(9000))
 		h.AdvanceClock(time.Hour)
 		h.Expect("timer of b")
 		expectOnly()
-
-		h.Restore(before)
-		expectOnly("a", "b")
 	})
 }
 

@@ -5,18 +5,16 @@ package randomjobs
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
 
-// drawForget counts records in windows, and sends a request right after some records. Whatever the order of arrival, no
+// forgetting counts records in windows of a size, and sends a request right after some records. Whatever the order of arrival, no
 // result counts such a record, and the keys without one have all their results.
-func drawForget(r *rand.Rand) operator {
+func forgetting(size int64) operator {
 	const request, doomedWeight = "request", 1 << 32
-	size := 3 + r.Int64N(40)
 	doomed := func(v record) bool { return v.Key%2 == 0 && v.At%5 == 0 }
 	withRequest := func(v record, emit func(record)) {
 		emit(v)
@@ -31,7 +29,7 @@ func drawForget(r *rand.Rand) operator {
 		return 1
 	}
 	return operator{
-		about: fmt.Sprint("size ", size),
+		about: fmt.Sprint("ForgetWhen, size ", size),
 		timed: true,
 		build: func(s site) records {
 			result := func(key int64, _ window.Span, n int64) record { return numberResult(key, n) }

@@ -102,7 +102,10 @@ func sameExceptMissing(until int64, got, want []record) error {
 // drawTemporalJoin names a version by its time, because the order of arrival decides between versions of one time.
 func drawTemporalJoin(r *rand.Rand) operator {
 	left, retention := oneIn(r, 2), pick[int64](r, 0, 10, 60)
-	lateness := pick[int64](r, 0, 5, 100)
+	lateness := map[int64]int64{0: 100, 60: 5}[retention]
+	if left { // Each retention thus occurs without a lateness too.
+		lateness = 0
+	}
 	// Without a retention, a late version can revive a deleted key.
 	deleted := func(v record) bool { return retention > 0 && v.At%7 == 0 }
 	join := func(a record, version *record) record {

@@ -26,7 +26,11 @@ type windows struct {
 }
 
 func drawWindows(r *rand.Rand) operator {
-	form := pick(r, "Aggregate", "commutative", "commutative", "AggregateAll", "Apply", "ApplySeq", "ApplyAll", "ReduceOf")
+	form := pick(r, "Aggregate", "commutative", "commutative", "AggregateAll", "Apply", "ApplySeq", "ApplyAll", "ReduceOf", "ForgetWhen")
+	if form == "ForgetWhen" {
+		w, _ := drawSetup(r, form)
+		return forgetting(3 + w.Assigner.Size())
+	}
 	return drawWindowsOf(r, form)
 }
 

@@ -24,7 +24,6 @@ var operatorKinds = []operatorKind{
 	{"route", 1, 2, drawRoute},
 	{"union", 2, 2, drawUnion},
 	{"async", 1, 2, drawAsync},
-	{"forget", 1, 2, drawForget},
 	{"dedupe", 1, 2, drawDedupe},
 	{"dedupe in event time", 1, 2, drawEventTimeDedupe},
 	{"running", 1, 2, drawRunning},
