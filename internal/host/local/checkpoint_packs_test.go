@@ -20,7 +20,8 @@ func TestSmallFilesArePacked(t *testing.T) {
 	for _, incremental := range []bool{false, true} {
 		t.Run(fmt.Sprint("incremental=", incremental), func(t *testing.T) {
 			keys := numbered("k", 400)
-			j := newChainJob(t, keys, keys, keys[:1], keys[:1], suffixed(keys, "?"))
+			// If the second round changed most keys, its checkpoint would have all state.
+			j := newChainJob(t, keys, keys[:100], keys[:1], keys[:1], suffixed(keys, "?"))
 			j.o.Parallelism = 10
 			j.o.Checkpoint.Incremental = incremental
 			j.o.Checkpoint.Retained = 1
@@ -60,8 +61,11 @@ func TestSmallFilesArePacked(t *testing.T) {
 			r.reach(j.gates[4])
 			r.suspend()
 			wants := []string{"k1 4 4 4"}
-			for _, k := range keys[1:] {
+			for _, k := range keys[1:100] {
 				wants = append(wants, k+" 2 2 2")
+			}
+			for _, k := range keys[100:] {
+				wants = append(wants, k+" 1 1 1")
 			}
 			want(t, "all state", j.out.Values(), wants...)
 			checkpoints, _ := filepath.Glob(filepath.Join(j.dir, "test", "chk-*"))
