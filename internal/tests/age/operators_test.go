@@ -158,8 +158,11 @@ func otherFeatures() []feature {
 			result := func(key string, n int64) record { return record{Key: key, N: n} }
 			return stream.RunningAggregate(stream.KeyBy(in, byRecord), "op", agg.Count[record](), result, forget)
 		}),
-		// The windows would stay forever, but the second record of each key is a request.
-		operator("forgotten keys", apply(byPair, window.Tumbling(1000*life), stream.ForgetWhen(record.odd))),
+		operator("forgotten keys", func(in records) records {
+			// The state and the timer of a visit would stay forever without the request.
+			endsVisit := stream.ForgetWhen(func(r record) bool { _, last := visitOf(r); return last })
+			return stream.Dedupe(stream.KeyBy(in, byVisit), "op", 1000*life, stream.DedupeInEventTime(), endsVisit)
+		}),
 		operator("pattern", match(byPair, start.FollowedBy("end", record.odd))),
 		operator("pattern with a limit of a step", func(in records) records {
 			p := start.NotFollowedBy("end", record.deleted).StepWithin(life)

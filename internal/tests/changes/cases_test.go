@@ -62,6 +62,13 @@ func jobChanges() map[string][]change {
 			{dedupe(10 * ms), dedupe(50 * ms), "a1 | c20 a2 c40 a3", "a3@3", ""},
 			{value[sale](), value[sale](state.TTL(10 * ms)), "a1 | a2 c20 a3", "{ 0}@3 {a 1}@2", ""},
 		},
+		"A state gets a time to live in event time": {
+			{value[sale](), value[sale](state.TTL(10*ms, state.InEventTime)), "a5 | a14 a24", "{ 0}@24 {a 5}@14", ""},
+			{value[sale](), value[sale](state.TTL(10*ms, state.InEventTime)), "a5 | a15", "{ 0}@15", ""},
+		},
+		"A time to live changes from event time to the wall clock": {
+			refused(value[sale](state.TTL(10*ms, state.InEventTime)), value[sale](state.TTL(10*ms)), "without the time to live"),
+		},
 	}
 }
 
@@ -245,7 +252,13 @@ func aggregateChanges() map[string][]change {
 func windowChanges() map[string][]change {
 	early, wall := triggered(window.EarlyEventTime(50*ms)), triggered(window.EarlyProcessingTime(time.Hour))
 	purging := func(n int) job { return triggered(window.Purging(window.CountTrigger(n))) }
+	by := func(size time.Duration) job {
+		return counts(window.By(func(_ event, at time.Time) (start, end time.Time) {
+			return at.Truncate(size), at.Truncate(size).Add(size)
+		}))
+	}
 	return map[string][]change{
+		"The function of `window.By`": {{by(100 * ms), by(50 * ms), "a1 a2 | a3 w99", "1@49 2@99", ""}},
 		"The kind, size, offset or time zone of windows": {
 			refused(counts(tumbling), counts(window.Tumbling(time.Hour)), "cannot change; "+rebuild),
 			refused(counts(tumbling), counts(window.Session(time.Hour)), "cannot change; "+rebuild),

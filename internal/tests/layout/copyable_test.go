@@ -49,7 +49,7 @@ func checkExampleFile(t *testing.T, examples fs.FS, name string, helpers []strin
 		t.Fatal(err)
 	}
 	isLong := strings.HasPrefix(string(text), "//go:build long\n")
-	if path.Base(name) == "project_test.go" {
+	if strings.HasPrefix(path.Base(name), "project_") {
 		if !isLong {
 			t.Errorf("examples/%s needs the tag long, so that go test without tags shows that no other file needs it", name)
 		}
