@@ -18,9 +18,9 @@ func TestCodeOptionsSurvive(t *testing.T) {
 	all := checkpoint.Options{
 		Interval: 1500 * time.Millisecond, Mode: checkpoint.AtLeastOnce, Timeout: time.Hour, MinPause: 20 * time.Millisecond, MaxConcurrent: 1,
 		TolerableFailures: checkpoint.Unlimited, Retained: 8, Retention: checkpoint.DeleteAtEnd, Dir: "/d", SavepointDir: "/s",
-		EraseWithin: 36 * time.Hour,
+		EraseWithin: 36 * time.Hour, Incremental: true,
 	}
-	none := checkpoint.Options{}
+	none := checkpoint.Options{Incremental: true}
 	none.EnsureDefaults()
 	for _, tc := range []struct{ set, want checkpoint.Options }{{all, all}, {checkpoint.Options{}, none}} {
 		j, err := prepare("j", func(j *stream.Job) { j.Checkpoints(tc.set); buildPipe(j) }, settings{})
