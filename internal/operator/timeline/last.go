@@ -1,6 +1,6 @@
 package timeline
 
-// Last returns the last record at or before a time, or nil if there is none. The position is undefined afterwards.
+// Last returns the last record at or before a time, or nil if no record is that early. The position is undefined afterwards.
 func (l *Timeline) Last(time int64) *Item {
 	p := l.cur.P
 	if !l.field.Has(p) {

@@ -176,7 +176,7 @@ func (c *CustomEmpties) stop(s customSilence) (next int64, err error) {
 	return window.NoTimer, c.silence.Clear()
 }
 
-// windowAt returns the window that the record for an end has at a time, or the zero Span if there is none. A window has
+// windowAt returns the window that the record for an end has at a time, or the zero Span without that record. A window has
 // no such record if it is from a time before the job had the option.
 func (c *CustomEmpties) windowAt(end, at int64) (window.Span, error) {
 	last, found, err := c.times.Get(end)
