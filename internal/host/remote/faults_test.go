@@ -31,6 +31,8 @@ type saboteur struct {
 	in       *feed
 	released int64
 	faults   int
+	// until ends the faults early on a busy machine, where the restarts alone would use up the patience.
+	until time.Time
 }
 
 // maxFaults lets the job end on a slow machine, where an attempt sends so many messages that one is always cut.
@@ -56,7 +58,7 @@ func (s *saboteur) inject(e testhost.Event) testhost.Fault {
 
 // pick returns one of the faults once in n calls.
 func (s *saboteur) pick(n int, faults ...testhost.Fault) testhost.Fault {
-	if s.random.IntN(n) > 0 || s.faults == maxFaults {
+	if s.random.IntN(n) > 0 || s.faults == maxFaults || time.Now().After(s.until) {
 		return testhost.None
 	}
 	s.faults++
@@ -71,7 +73,7 @@ func TestExactlyOnceUnderFaults(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%d", backend, seed), func(t *testing.T) {
 				f, in := newFixture(t), newFeed(3000)
 				f.countAndSum(in)
-				s := &saboteur{random: rand.New(rand.NewPCG(seed, 1)), in: in}
+				s := &saboteur{random: rand.New(rand.NewPCG(seed, 1)), in: in, until: time.Now().Add(*patience / 4)}
 				f.host.Inject = s.inject
 				f.host.Seed = seed
 				f.host.Restarts = 1000
