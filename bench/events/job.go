@@ -24,6 +24,8 @@ type pipeline struct {
 	servers string
 	// in is the input topic, and out is the prefix of the output topics.
 	in, out string
+	// ttl is how long Dedupe keeps an id.
+	ttl time.Duration
 	// rows and sum cover the results of both reports.
 	rows, sum atomic.Int64
 }
@@ -38,7 +40,7 @@ func build[E any](j *stream.Job, p *pipeline, f format[E]) {
 	brokers := kafka.Brokers(p.servers)
 	source := kafka.Source(p.in, f.codec, brokers, kafka.StartAt(kafka.Earliest()), kafka.Until(kafka.Latest()))
 	all := stream.From(j, "in", source, watermark.Bounded(2*time.Second, f.time))
-	clean := stream.Dedupe(stream.KeyBy(all, f.id), "dedupe", time.Hour)
+	clean := stream.Dedupe(stream.KeyBy(all, f.id), "dedupe", p.ttl)
 	topic := p.out + "clean"
 	stream.To(clean, "clean", kafka.KeyedSink(topic, kafka.StringKey(f.user), f.codec, brokers, kafka.ExactlyOnce(topic)))
 	p.report(stream.Map(clean, f.pageRow), "pages", window.Tumbling(time.Minute))

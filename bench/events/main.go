@@ -6,6 +6,8 @@
 // number of events. It sums per page and minute and per session, and writes the events and both reports to Kafka,
 // exactly once. It takes a checkpoint every 10 s, and its rate includes the last commit.
 //
+// With -ttl 2s, ids expire as fast as they arrive, as in a job that has run for longer than their time to live.
+//
 // "bench/compare.sh events" alternates it with the same job on Flink, which has a heap of 5 GB. That command fails
 // unless the reports of both engines have the same number of rows and the same sum.
 //
@@ -39,6 +41,7 @@ type options struct {
 	events, parallelism, rounds       int
 	servers, backend, memory, profile string
 	format, codec                     string
+	ttl                               time.Duration
 }
 
 func main() {
@@ -56,6 +59,7 @@ func main() {
 	flag.StringVar(&o.backend, "backend", "heap", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
 	flag.BoolVar(&o.localCopy, "local-copy", false, "keep a local copy of the newest checkpoint")
+	flag.DurationVar(&o.ttl, "ttl", time.Hour, "how long Dedupe keeps an id")
 	flag.IntVar(&o.parallelism, "p", 2, "parallelism")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
 	flag.BoolVar(&o.scale, "scale", false, "print a table for 1, 2, 4 and more cores, up to -p")
@@ -69,7 +73,7 @@ func main() {
 
 // runProgram runs the pipeline as an ordinary Weir program, which ../onflink submits to a cluster.
 func runProgram() {
-	var p pipeline
+	p := pipeline{ttl: time.Hour}
 	runner.Main("events", p.build, runner.Flags(func(f *flag.FlagSet) {
 		f.StringVar(&p.servers, "servers", "127.0.0.1:19392", "HOST:PORT of the broker.")
 		f.StringVar(&p.in, "in", "events", "Input topic.")
@@ -95,7 +99,7 @@ func run(o options) error {
 		return err
 	}
 	defer client.Close()
-	p := &pipeline{servers: o.servers, in: fmt.Sprint(chosen.topicPrefix, o.events), out: fmt.Sprintf("out-%d-", time.Now().UnixMilli())}
+	p := &pipeline{ttl: o.ttl, servers: o.servers, in: fmt.Sprint(chosen.topicPrefix, o.events), out: fmt.Sprintf("out-%d-", time.Now().UnixMilli())}
 	if o.load {
 		return load(ctx, client, p.in, o.events, chosen.encode)
 	}
