@@ -12,7 +12,8 @@ import (
 // sink with ExactlyOnce therefore keeps a copy of each transaction until Kafka has committed it:
 //
 //   - Each subtask appends its records to a log in the checkpoint storage, and ends each transaction with a marker
-//     that says how far that log is published (copy_writer.go).
+//     that says how far that log is published (copy_writer.go). The log normally takes the batches that the client has
+//     compressed for Kafka (copy_collector.go).
 //   - The committer commits checkpoint by checkpoint, and deletes the copies of confirmed transactions. It commits
 //     nothing after a transaction that Kafka does not confirm, because a later marker would pass its records
 //     (copy_commit.go).

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/segmentlog"
 	"github.com/weirstream/weir/connector/writeahead"
@@ -199,14 +200,21 @@ func (r *republisher) publishNext(s *publishSession, progress func()) error {
 		r.pending = r.pending[1:]
 		return nil
 	}
-	to, records := endOfBatch(files, from)
-	if err := checkRecordFormat(t.copy.log.Format); err != nil {
+	to := endOfBatch(files, from)
+	scanEntry, err := s.entryScanner(t.copy.log.Format)
+	if err != nil {
 		return err
 	}
+	var records int64
 	batch := func(ctx context.Context, fn func([]byte, int64) error) error {
-		return segmentlog.Scan(ctx, r.committer.blobs, files[from:to], func(error) { progress() }, fn)
+		count := func(record []byte, timestamp int64) error {
+			records++
+			return fn(record, timestamp)
+		}
+		return segmentlog.Scan(ctx, r.committer.blobs, files[from:to], func(error) { progress() },
+			func(entry []byte, timestamp int64) error { return scanEntry(entry, timestamp, count) })
 	}
-	err := s.publish(batch, t.copy.markerAfter(to))
+	err = s.publish(batch, t.copy.markerAfter(to))
 	if errors.Is(err, segmentlog.ErrLost) {
 		return r.confirmLoss(s, err)
 	}
@@ -219,8 +227,32 @@ func (r *republisher) publishNext(s *publishSession, progress func()) error {
 	return nil
 }
 
-// endOfBatch returns the end of the batch that begins with the file at from, and the number of its records.
-func endOfBatch(files []segmentlog.File, from int) (to int, records int64) {
+// recordFunc receives a record in the format of logRecordCodec, which it may retain.
+type recordFunc = func(record []byte, timestamp int64) error
+
+// entryScanner returns a function that calls fn with each record of an entry of a log in this format.
+func (s *publishSession) entryScanner(f codec.Format) (func(entry []byte, timestamp int64, fn recordFunc) error, error) {
+	if batches := batchFormat(); f.ID != batches.ID || f.Version != batches.Version {
+		return func(entry []byte, timestamp int64, fn recordFunc) error { return fn(entry, timestamp) }, checkRecordFormat(f)
+	}
+	decompressor := kgo.DefaultDecompressor()
+	return func(entry []byte, timestamp int64, fn recordFunc) error {
+		batch, err := decodeCopiedBatch(entry, timestamp)
+		if err != nil {
+			return err
+		}
+		s.checking.Lock()
+		topic, err := s.targets.get(batch.topic, batch.partition)
+		s.checking.Unlock()
+		if err != nil {
+			return err
+		}
+		return batch.scan(decompressor, batch.partition < topic.partitions, fn)
+	}, nil
+}
+
+// endOfBatch returns the end of the batch that begins with the file at from.
+func endOfBatch(files []segmentlog.File, from int) (to int) {
 	var size int64
 	for to = from; to < len(files); to++ {
 		size += files[to].PlainSize()
@@ -228,9 +260,8 @@ func endOfBatch(files []segmentlog.File, from int) (to int, records int64) {
 		if to > from && size > defaultTransactionBytes {
 			break
 		}
-		records += files[to].Records
 	}
-	return to, records
+	return to
 }
 
 // confirmLoss returns lost, unless another process has published the batch and then deleted its segments.

@@ -28,6 +28,37 @@ type chunk struct {
 	lastIdentity producerIdentity // of the last acknowledged record
 	acked        bool             // true once a record is acknowledged
 	promise      func(*kgo.Record, error)
+
+	// collector is nil unless it gets the acknowledged records. Each record then uses the slot at its index.
+	collector *batchCollector
+	slots     []recordSlot
+}
+
+// recordSlot has the callback for one index of a chunk, because the client's arguments do not tell the index.
+type recordSlot struct {
+	tracked trackedRecord
+	promise func(*kgo.Record, error)
+}
+
+// addSlots gives each record a slot. The slots are reused with the chunk.
+func (c *chunk) addSlots() {
+	for len(c.slots) < len(c.records) {
+		i := len(c.slots)
+		c.slots = append(c.slots, recordSlot{promise: func(r *kgo.Record, err error) {
+			if err == nil {
+				c.collector.acknowledged(r, c.slots[i].tracked)
+			}
+			c.done(r, err)
+		}})
+	}
+}
+
+// promiseOf returns the callback of the record at an index.
+func (c *chunk) promiseOf(i int) func(*kgo.Record, error) {
+	if c.collector == nil {
+		return c.promise
+	}
+	return c.slots[i].promise
 }
 
 // add appends a zero record. It may invalidate pointers to earlier records.
@@ -164,6 +195,7 @@ func (h *chunkPool) put(c *chunk) {
 	c.records = c.records[:0]
 	c.values = c.values[:0]
 	c.tracker = nil
+	c.collector = nil
 	c.acked = false
 	if cap(c.values) > maxKept {
 		c.values = nil

@@ -16,6 +16,9 @@ const (
 	defaultBatchBytes = 1000012
 	// batchOverhead is what the client library counts for a batch without records.
 	batchOverhead = 65
+	// firstRecordPrefix is the size of the attributes, the timestamp delta and the offset delta in the first record of a
+	// batch. Each is a zero byte.
+	firstRecordPrefix = 3
 	// maxTimestamp is the largest timestamp, in ms, that the client library can encode.
 	maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
 	// clockMargin is the difference between our clock and a broker's that is allowed for.
@@ -88,14 +91,20 @@ func (l *limits) timestampFor(eventTime, now int64) int64 {
 
 // batchSize returns the size of an uncompressed batch that holds only this record.
 func batchSize(r *kgo.Record) int {
-	field := func(n int) int { return kbin.VarlongLen(int64(n)) + n }
-	// The attributes, the timestamp delta and the offset delta take a byte each.
-	n := 3 + field(len(r.Key)) + field(len(r.Value)) + kbin.VarlongLen(int64(len(r.Headers)))
-	for _, h := range r.Headers {
-		n += field(len(h.Key)) + field(len(h.Value))
-	}
-	return batchOverhead + field(n)
+	return batchOverhead + fieldSize(firstRecordPrefix+contentSize(r))
 }
+
+// contentSize returns the number of bytes that appendContent appends.
+func contentSize(r *kgo.Record) int {
+	n := fieldSize(len(r.Key)) + fieldSize(len(r.Value)) + kbin.VarlongLen(int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		n += fieldSize(len(h.Key)) + fieldSize(len(h.Value))
+	}
+	return n
+}
+
+// fieldSize returns the size of so many bytes together with their length.
+func fieldSize(n int) int { return kbin.VarlongLen(int64(n)) + n }
 
 // String describes the size limit and its origin, for error messages.
 func (l limits) String() string { return fmt.Sprintf("%d bytes (%s)", l.maxBytes, l.sizeSetting) }

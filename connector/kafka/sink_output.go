@@ -51,6 +51,8 @@ type clientOptions struct {
 	linger        time.Duration
 	createsTopics bool
 	partitioner   kgo.Partitioner
+	// compressor is nil unless a copy can use the client's compressed batches.
+	compressor kgo.Compressor
 }
 
 // newOutput does not connect. The caller must call start, and finally close.
@@ -71,6 +73,7 @@ func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 		linger:        cl.OptValue(kgo.ProducerLinger).(time.Duration),
 		createsTopics: cl.OptValue(kgo.AllowAutoTopicCreation).(bool),
 		partitioner:   cl.OptValue(kgo.RecordPartitioner).(kgo.Partitioner),
+		compressor:    sharedCompressor(cl),
 	}
 	if hasDefaultBuffer(cl) {
 		subtasks := max(ctx.Parallelism(), 1)

@@ -78,7 +78,7 @@ func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*part
 		return nil, errors.Join(err, p.Close())
 	}
 	if c.keepsCopies() {
-		p.copies = newCopyWriter(ctx, o.chunks.limit)
+		p.copies = newCopyWriter(ctx, o.chunks.limit, o.targets.options.compressor)
 	}
 	p.linger = txnLinger{interval: ctx.CheckpointInterval(), limit: o.chunks.limit}
 	p.endTxn = o.targets.apis.endTxnVersion()
@@ -166,7 +166,11 @@ func (p *participant) Begin(_ context.Context, name twophase.Name) (Transaction,
 // open creates the client of the current transaction, and begins the transaction in the background.
 func (p *participant) open(id string) error {
 	now := time.Now()
-	pr, err := p.openTxnProducer(id, p.linger.next(now, p.chunks.total.Load()))
+	var opts []kgo.Opt
+	if p.copies != nil {
+		opts = p.copies.begin()
+	}
+	pr, err := p.openTxnProducer(id, p.linger.next(now, p.chunks.total.Load()), opts...)
 	if err != nil {
 		return err
 	}
@@ -233,7 +237,7 @@ func (p *participant) writeChunk(txn Transaction, c *chunk) error {
 		}
 	}
 	if p.copies != nil {
-		if p.failed = p.copies.append(c.records); p.failed != nil {
+		if p.failed = p.copies.add(c); p.failed != nil {
 			p.chunks.put(c)
 			return p.failed
 		}
@@ -257,9 +261,8 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 		return p.failed
 	}
 	if p.copies != nil {
-		// The upload overlaps with the flush of the records and with the marker. PreCommit waits for it.
-		if err := p.copies.log.StartUpload(); err != nil {
-			return fmt.Errorf("kafka sink: copy a transaction: %w", err)
+		if err := p.copies.beforeFlush(); err != nil {
+			return err
 		}
 	}
 	if err := p.current.start.wait(ctx); err != nil {

@@ -151,7 +151,7 @@ func (p *produceTracker) chunkDone(records []kgo.Record) {
 // produce passes a chunk to the client, and blocks while too much is in flight. The caller
 // must not use the chunk afterwards: its callback returns it to the pool.
 func produce(cl *kgo.Client, c *chunk, p *produceTracker) {
-	records, promise := c.records, c.promise
+	records := c.records
 	if len(records) == 0 {
 		c.pool.put(c)
 		return
@@ -160,7 +160,7 @@ func produce(cl *kgo.Client, c *chunk, p *produceTracker) {
 	c.pool.markSent(p.ctx, c)
 	c.pending.Store(int64(len(records)))
 	for i := range records {
-		cl.Produce(p.ctx, &records[i], promise)
+		cl.Produce(p.ctx, &records[i], c.promiseOf(i))
 	}
 }
 

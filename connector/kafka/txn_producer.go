@@ -11,9 +11,10 @@ import (
 )
 
 // openTxnProducer creates the client of a transactional id. It does not connect.
-func (p *txnOutput) openTxnProducer(id string, linger time.Duration) (*producer, error) {
+func (p *txnOutput) openTxnProducer(id string, linger time.Duration, opts ...kgo.Opt) (*producer, error) {
 	partitioner := markerPartitioner{p.config.markers(), p.targets.options.partitioner}
-	return p.openProducer(linger, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout), kgo.RecordPartitioner(partitioner))
+	opts = append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout), kgo.RecordPartitioner(partitioner))
+	return p.openProducer(linger, opts...)
 }
 
 // markerChunk returns a chunk with the record of a marker.

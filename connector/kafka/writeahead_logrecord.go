@@ -37,7 +37,15 @@ func (logRecordCodec) Append(dst []byte, r *kgo.Record) ([]byte, error) {
 }
 
 func appendLogRecord(dst []byte, r *kgo.Record) []byte {
-	dst = binary.AppendVarint(varint.AppendString(dst, r.Topic), int64(r.Partition))
+	return appendContent(appendDestination(dst, r.Topic, r.Partition), r)
+}
+
+func appendDestination(dst []byte, topic string, partition int32) []byte {
+	return binary.AppendVarint(varint.AppendString(dst, topic), int64(partition))
+}
+
+// appendContent appends the key, the value and the headers, as they end a record in Kafka's protocol.
+func appendContent(dst []byte, r *kgo.Record) []byte {
 	dst = appendNullable(appendNullable(dst, r.Key), r.Value)
 	dst = binary.AppendVarint(dst, int64(len(r.Headers)))
 	for _, h := range r.Headers {

@@ -48,13 +48,17 @@ func (s Segment) PlainSize() int64 { return cmp.Or(s.Uncompressed, s.Size) }
 
 func checksum(data []byte) uint32 { return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)) }
 
-// encodeSegment returns the blob that holds records. It uses the memory of buffer if that is large enough.
+func appendHeader(dst []byte, version uint32) []byte {
+	return binary.LittleEndian.AppendUint32(append(dst, magic...), version)
+}
+
+// encodeSegment returns the compressed blob that holds records. It uses the memory of buffer if that is large enough.
 func encodeSegment(buffer, records []byte) []byte {
 	size := headerBytes + s2.MaxEncodedLen(len(records))
 	if cap(buffer) < size {
 		buffer = make([]byte, size)
 	}
-	header := binary.LittleEndian.AppendUint32(append(buffer[:0], magic...), compressedVersion)
+	header := appendHeader(buffer[:0], compressedVersion)
 	block := s2.Encode(buffer[headerBytes:size], records) //nolint:staticcheck // Snapshots use S2 too, and its successor would add a module to every job.
 	return append(header, block...)                       // This copies nothing if the block is already in its place.
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,6 +43,37 @@ func TestRecordsAreCompressedAndReadBack(t *testing.T) {
 	})
 	if err != nil || next != records {
 		t.Errorf("the scan has ended after %d records with %v", next, err)
+	}
+}
+
+func TestSegmentOfMostlyCompressedRecordsIsStoredAsItIs(t *testing.T) {
+	ctx, blobs := &connectortest.Context{LineageID: "lin", AttemptNumber: 1}, connectortest.NewStorage()
+	w := NewWriter(ctx, blobs, 16<<10, codec.Format{ID: "text"})
+	defer w.Close()
+	for _, test := range []struct {
+		compressed, other int
+		asItIs            bool
+	}{{900, 100, true}, {500, 500, false}} {
+		want := []string{strings.Repeat("c", test.compressed), strings.Repeat("o", test.other)}
+		err := errors.Join(
+			w.EndCompressedRecord(append(w.BeginRecord(0), want[0]...)),
+			w.EndRecord(append(w.BeginRecord(0), want[1]...)),
+			w.Flush(t.Context()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		part := w.Cut(1)
+		if s := part.Segments[0]; part.Validate() != nil || (s.Size == s.PlainSize()) != test.asItIs {
+			t.Errorf("%+v: the segments are %+v", test, part.Segments)
+		}
+		var got []string
+		err = Scan(t.Context(), blobs, part.Files(), func(error) {}, func(data []byte, _ int64) error {
+			got = append(got, string(data))
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%+v: the scan returns %q, %v", test, got, err)
+		}
 	}
 }
 

@@ -16,6 +16,8 @@ import (
 const (
 	// MaxUploads is the number of segments that a writer uploads concurrently.
 	MaxUploads = 2
+	// lastRecordShare divides the size of a segment into the room that a new buffer has for the record that exceeds it.
+	lastRecordShare = 8
 	// cleanupTimeout bounds the deletions of a writer that closes. The next attempt deletes the rest.
 	cleanupTimeout = 2 * time.Second
 )
@@ -27,9 +29,11 @@ type Writer struct {
 	blobs        storage.Blobs
 	segmentBytes int
 
-	// buffer holds the records of the open segment, and buffered is their number.
-	buffer   []byte
-	buffered int64
+	// buffer is empty, or holds the open segment in plainVersion. buffered is the number of its records, and
+	// compressed the size of those that are compressed already.
+	buffer     []byte
+	buffered   int64
+	compressed int
 	// uploads are in progress, oldest first. They end when uploadCtx does.
 	uploads       []*upload
 	uploadCtx     context.Context
@@ -82,6 +86,9 @@ func NewWriter(ctx connector.SinkContext, blobs storage.Blobs, segmentBytes int,
 // BeginRecord returns a buffer to which the caller appends at most MaxRecordBytes, and which it then passes to
 // EndRecord. Dropping the buffer drops the record.
 func (w *Writer) BeginRecord(eventTime int64) []byte {
+	if len(w.buffer) == 0 {
+		w.buffer = appendHeader(w.buffer, plainVersion)
+	}
 	return binary.LittleEndian.AppendUint64(append(w.buffer, 0, 0, 0, 0), uint64(eventTime))
 }
 
@@ -91,10 +98,23 @@ func (w *Writer) EndRecord(buffer []byte) error {
 	binary.LittleEndian.PutUint32(buffer[start:], uint32(len(buffer)-start-recordHeaderBytes))
 	w.buffer = buffer
 	w.buffered++
-	if headerBytes+len(buffer) < w.segmentBytes {
+	if len(buffer) < w.segmentBytes {
 		return nil
 	}
-	return w.StartUpload()
+	if err := w.StartUpload(); err != nil {
+		return err
+	}
+	// The next segment will probably be full too, and growing its buffer would copy it four times.
+	if cap(w.buffer) < w.segmentBytes {
+		w.buffer = make([]byte, 0, w.segmentBytes+w.segmentBytes/lastRecordShare)
+	}
+	return nil
+}
+
+// EndCompressedRecord is EndRecord for a record that further compression would hardly shrink.
+func (w *Writer) EndCompressedRecord(buffer []byte) error {
+	w.compressed += len(buffer) - len(w.buffer)
+	return w.EndRecord(buffer)
 }
 
 // StartUpload ends the open segment, unless it is empty, and uploads it in the background.
@@ -107,20 +127,34 @@ func (w *Writer) StartUpload() error {
 			return err
 		}
 	}
-	records, name := w.buffer, w.open.segmentName(w.next)
-	u := &upload{done: make(chan struct{}), segment: Segment{Number: w.next, Uncompressed: int64(headerBytes + len(records)), Records: w.buffered}}
+	plain, name := w.buffer, w.open.segmentName(w.next)
+	u := &upload{done: make(chan struct{}), segment: Segment{Number: w.next, Records: w.buffered}}
+	// Compression takes time for all bytes, so it pays only if it can shrink a good part of them.
+	compress := w.compressed < len(plain)/4*3
 	w.uploads = append(w.uploads, u)
 	w.next++
-	w.buffer, w.buffered = recordBuffers.get(), 0
-	go w.upload(u, name, records)
+	w.buffer, w.buffered, w.compressed = recordBuffers.get(), 0, 0
+	go func() {
+		defer close(u.done)
+		if compress {
+			w.uploadCompressed(u, name, plain)
+			return
+		}
+		w.upload(u, name, plain)
+		recordBuffers.put(plain, w.segmentBytes)
+	}()
 	return nil
 }
 
-func (w *Writer) upload(u *upload, name string, records []byte) {
-	defer close(u.done)
-	blob := encodeSegment(blobBuffers.get(), records)
-	defer blobBuffers.put(blob, w.segmentBytes)
-	recordBuffers.put(records, w.segmentBytes)
+func (w *Writer) uploadCompressed(u *upload, name string, plain []byte) {
+	u.segment.Uncompressed = int64(len(plain))
+	blob := encodeSegment(blobBuffers.get(), plain[headerBytes:])
+	recordBuffers.put(plain, w.segmentBytes)
+	w.upload(u, name, blob)
+	blobBuffers.put(blob, w.segmentBytes)
+}
+
+func (w *Writer) upload(u *upload, name string, blob []byte) {
 	u.segment.Size, u.segment.CRC = int64(len(blob)), checksum(blob)
 	u.err = RetryStorage(w.uploadCtx, "appending to the write-ahead log", func() error {
 		return w.blobs.Put(w.uploadCtx, name, func(out io.Writer) error {

@@ -34,7 +34,7 @@ var rawUsers = map[string]string{
 
 // unsafeUsers has the reason of each further package that may import unsafe.
 var unsafeUsers = map[string]string{
-	"connector/kafka":                     "promises that StringKey does not copy the key",
+	"connector/kafka":                     "promises that StringKey does not copy the key, and hashes each copied record in one call",
 	"connector/postgres/internal/logical": "writes the columns of each row into an edit by offset",
 	"internal/gotype/alias":               "compares the addresses of accumulators",
 	"internal/operator/join":              "stores the index of its logs in state memory",
