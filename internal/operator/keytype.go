@@ -32,6 +32,7 @@ type store struct {
 	cursor    *entry.Cursor
 	bindSome  func(keys erased.Slice, hashes []uint32) int
 	bindChunk func(keys erased.Slice, hashes []uint32)
+	revise    func(keys erased.Slice, hashes []uint32, fn heap.Reviser) error
 	// loadKey sets *to to the key of the current entry.
 	loadKey func(to erased.Ref)
 	// contains is Contains. appendKey and decodeKey convert between a key and its encoding.
@@ -70,7 +71,10 @@ func newTypedStore[K comparable](o heap.Options) (*store, error) {
 		cursor:    o.Cursor,
 		bindSome:  func(keys erased.Slice, hashes []uint32) int { return s.BindSome(erased.Values[K](keys), hashes) },
 		bindChunk: func(keys erased.Slice, hashes []uint32) { s.BindChunk(erased.Values[K](keys), hashes) },
-		loadKey:   func(to erased.Ref) { *erased.As[K](to) = s.Key() },
+		revise: func(keys erased.Slice, hashes []uint32, fn heap.Reviser) error {
+			return s.Revise(erased.Values[K](keys), hashes, fn)
+		},
+		loadKey: func(to erased.Ref) { *erased.As[K](to) = s.Key() },
 		peek: func(item liveread.Item, field int) ([][]byte, error) {
 			return s.Peek(item.Key.(K), item.Hash, field, item.Admit)
 		},

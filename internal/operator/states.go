@@ -22,6 +22,8 @@ type States struct {
 	// Dense is heap.Options.Dense. It suits an operator that keeps its keys for good and does much more than a
 	// lookup for each record.
 	Dense bool
+	// Logged is heap.Options.Logged. The operator may set it if Keyed.CanLog.
+	Logged bool
 }
 
 // FieldStates describes a built-in operator that has these keyed fields and timer domains.

@@ -23,6 +23,7 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 	options := heap.Options{
 		Operator: c.Operator, Fields: states.layout(), Cursor: cursor, MaxParallelism: c.MaxParallelism,
 		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental, Dense: states.Dense,
+		Logged: states.Logged,
 	}
 	if restores && c.Restore.Progress != nil {
 		c.Restore.Progress.Begin()

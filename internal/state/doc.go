@@ -11,6 +11,7 @@
 //   - hashmap: the hash maps of state.Map, in arenas.
 //   - heap: the backend in memory, with timers and copy-on-write snapshots.
 //   - keygroup: hashes of keys, and their division into key groups.
+//   - keylog: keys that are written once, in their order of arrival.
 //   - lsm: the tier on local disk, below heap.
 //   - memory: arenas and the memory budget.
 //   - ondisk: the only importer of lsm, which the build tag weir_nolsm leaves out.

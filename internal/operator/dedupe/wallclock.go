@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
 )
@@ -27,6 +28,13 @@ type wallClockOp struct {
 	marks      watermarkLog
 	scratch    passedTimes
 	duplicates *stage.Tally
+
+	// The other fields apply if the store has logs. reviser is the method revise, bound once. times are those of the
+	// current batch, and firsts has the indexes of its records that are no duplicates.
+	logged  bool
+	reviser heap.Reviser
+	times   []int64
+	firsts  []int
 }
 
 func (o *wallClockOp) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -34,8 +42,13 @@ func (o *wallClockOp) DeclareStates(r *state.Registry) (operator.States, error) 
 	withoutTimes := state.Migrate(func(bool) ([]byte, error) { return []byte{}, nil })
 	options := cell.Collect([]state.Option{state.TTL(o.ttl), cell.Packed[state.Option](cell.Compact), withoutTimes})
 	o.seen = cell.NewSingle((*cell.Registry)(r), "seen", entry.Value, anycodec.TypeOf[[]byte](), options)
+	states := operator.RegistryStates(r)
 	o.In[0].Receive = o.receive
-	return operator.RegistryStates(r), nil
+	if o.logged = o.CanLog(); o.logged {
+		o.In[0].Receive, o.reviser = o.receiveIntoLogs, o.revise
+		states.Logged = true
+	}
+	return states, nil
 }
 
 func (o *wallClockOp) Open(c *stage.Context) error {
@@ -76,6 +89,9 @@ func (o *wallClockOp) moveHorizon() {
 // Snapshot implements stage.Operator.
 func (o *wallClockOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	o.moveHorizon()
+	if err := o.trimLogs(recordsPerBarrier); err != nil {
+		return stage.Part{}, err
+	}
 	part, err := o.Keyed.Snapshot(b)
 	part.ReadUntil = new(o.horizon.readUntil)
 	return part, err
@@ -107,13 +123,20 @@ func (o *wallClockOp) receive(b *stage.Rows) error {
 
 // isFirst reports whether a record of the current key is no duplicate, and notes it.
 func (o *wallClockOp) isFirst(ts int64) (bool, error) {
-	ttl := o.ttl.Milliseconds()
-	times, seen := o.lookup()
-	if seen && times.matches(ts, ttl) {
+	if times, seen := o.lookup(); !o.passes(ts, times, seen) {
 		return false, nil
 	}
-	o.scratch = times.appendWith(o.scratch[:0], ts, operator.Shift(o.horizon.watermark, -ttl))
 	return true, o.seen.Store(erased.RefTo((*[]byte)(&o.scratch)))
+}
+
+// passes reports whether a record is no duplicate, given the times of its key. If so, it sets scratch to the new times.
+func (o *wallClockOp) passes(ts int64, times passedTimes, seen bool) bool {
+	ttl := o.ttl.Milliseconds()
+	if seen && times.matches(ts, ttl) {
+		return false
+	}
+	o.scratch = times.appendWith(o.scratch[:0], ts, operator.Shift(o.horizon.watermark, -ttl))
+	return true
 }
 
 // lookup returns the times of the current key. They are valid until the state changes.

@@ -275,7 +275,10 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 		f.collect(p, since)
 		f.order(p)
 	}
-	if s.removed, err = f.earlier.appendKeys(s.removed[:0], since, g-f.core.groups.First, f.core.keyBytes); err != nil {
+	f.collectLogged(g, since)
+	// Like the removed keys, the new keys of a log have no entry that would list them.
+	s.removed = f.appendLoggedKeys(s.removed[:0])
+	if s.removed, err = f.earlier.appendKeys(s.removed, since, g-f.core.groups.First, f.core.keyBytes); err != nil {
 		return err
 	}
 	for _, r := range f.removed {

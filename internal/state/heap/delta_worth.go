@@ -27,9 +27,18 @@ func (l *link) gainsNothing(p ChainPart) bool {
 }
 
 // ChangedShare estimates the share of the keys that have changed since an earlier snapshot, and returns the number of
-// all keys. It must precede the encoding. The position of an entry follows from its hash, so the first pages are a
-// random sample.
+// all keys. It must precede the encoding.
 func (f *Frozen) ChangedShare(since uint32) (share float64, keys int64) {
+	inTables, entries := f.changedInTables(since)
+	inLogs, records := f.changedInLogs(since)
+	keys = entries + records
+	changed := inTables*float64(entries) + inLogs*float64(records)
+	return changed / float64(max(keys, 1)), keys
+}
+
+// changedInTables is ChangedShare for the entries. The position of an entry follows from its hash, so the first pages are a
+// random sample.
+func (f *Frozen) changedInTables(since uint32) (share float64, keys int64) {
 	var sampled, changed int
 	for i := range f.captures {
 		p := &f.captures[i]

@@ -51,6 +51,8 @@
 // An operator may keep state that expires outside the tables, ordered by time. A snapshot then merges it
 // with the entries (frozen_bytime.go). Such state can itself be a store, which Drain empties by a scan.
 //
+// With Options.Logged, keys that are written only once are in logs instead of the tables (logged*.go).
+//
 // With Options.Incremental, a snapshot can be written as a delta against an earlier snapshot
 // (delta*.go, entrymeta.go).
 //

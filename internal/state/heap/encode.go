@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keylog"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -38,6 +39,7 @@ type scratch struct {
 	// sink keeps the compiler from optimizing the loads of prefetch away.
 	sink    byte
 	removed []Key
+	logged  keylog.Sorted
 }
 
 // EncodeGroup writes the state of key group g, which must be in Groups. Each key group can be
@@ -62,6 +64,7 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 		}
 	}
 	f.collectSorted(p)
+	f.collectLogged(g, noSnapshot)
 	return f.sections(noSnapshot, w)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/keylog"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -37,6 +38,8 @@ type Frozen struct {
 	largeMaps bool
 	// byTime is nil unless AddByTime was called.
 	byTime FrozenByTime
+	// logs is indexed like captures. It is nil unless the store has logs.
+	logs []keylog.Frozen
 	// flush is nil if the tables hold all state.
 	flush *dirtyFlush
 	// released is set last by Release; ended guards against a second call.
@@ -98,6 +101,9 @@ func (c *core) Freeze() *Frozen {
 			p.displaced = t.displaced
 		}
 	}
+	if c.logs != nil {
+		f.logs = c.logs.freeze()
+	}
 	if c.cache != nil {
 		// If some state is only in the tier, the snapshot writes its dirty entries there and is read from the tier.
 		f.flush = c.cache.startFlush()
@@ -137,6 +143,7 @@ func (f *Frozen) Release() {
 		f.byTime = nil
 	}
 	if f.scratch != nil {
+		f.scratch.logged.Release()
 		scratches.Put(f.scratch)
 		f.scratch = nil
 	}
@@ -169,6 +176,9 @@ func (c *core) unref() {
 	}
 	if c.copies != nil {
 		c.copies.Close()
+	}
+	if c.logs != nil {
+		c.logs.close()
 	}
 	c.arena.Close()
 	c.closeUsage()

@@ -89,8 +89,11 @@ func (f *Frozen) keyOf(e entry.Ptr) Key {
 	return Key{Hash: *entry.Hash(e), Encoded: f.core.encodedKey(e, f.view)}
 }
 
-// partByTime returns what the state by time adds to a field in the current key group.
+// partByTime returns what the state by time or a log adds to a field in the current key group.
 func (f *Frozen) partByTime(field *entry.Field) Part {
+	if f.logs != nil {
+		return f.loggedPart()
+	}
 	if f.byTime == nil {
 		return Part{}
 	}

@@ -34,6 +34,9 @@ func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][
 	var value, heads []byte
 	if p := c.find(c.table(hash), hash, 0); p != nil {
 		value, heads, err = c.peekEntry(p, f, admit)
+	} else if c.logs != nil {
+		value = c.findLogged(hash)
+		err = admit(len(value))
 	} else if c.cache != nil && c.cache.mayHaveRows(g-c.groups.First) {
 		value, heads, err = c.cache.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field, admit)
 	}

@@ -25,8 +25,11 @@ func (c *core) Release() {
 		}
 	}
 	c.removeEmpties()
-	records := len(c.ptrs)
-	// Each record pays for a little maintenance, so the work follows the input and needs no goroutine.
+	c.afterBatch(len(c.ptrs))
+}
+
+// afterBatch lets each record pay for a little maintenance, so the work follows the input and needs no goroutine.
+func (c *core) afterBatch(records int) {
 	for _, s := range c.sweeps {
 		c.sweepTables(s, records)
 	}

@@ -57,7 +57,8 @@ func (c *core) BeginGroup(group, keys int, size int64) error {
 		return fmt.Errorf("the subtask owns groups %v only", c.groups)
 	}
 	g := group - c.groups.First
-	if c.tables[g].used > 0 { // beginKey inserts without a search.
+	hasRecords := c.logs != nil && c.logs.groups[g].Len() > 0
+	if c.tables[g].used > 0 || hasRecords { // beginKey inserts without a search.
 		return errGroupTwice
 	}
 	c.load = groupLoad{group: group}
@@ -199,6 +200,11 @@ func (c *core) endKey() error {
 func (c *core) EndGroup() error {
 	if err := c.endKey(); err != nil {
 		return err
+	}
+	if c.logs != nil {
+		if err := c.moveToLog(c.load.group - c.groups.First); err != nil {
+			return err
+		}
 	}
 	rows := c.load.rows
 	c.load = groupLoad{} // trim maintains the tier only while no bulk load is open.

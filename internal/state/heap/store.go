@@ -58,6 +58,9 @@ type Options struct {
 	// Dense makes tables grow in smaller steps from the start. That saves about a quarter of their memory, and
 	// costs a few nanoseconds per lookup. It has no effect with a tier.
 	Dense bool
+	// Logged keeps keys in their order of arrival; see logged.go. It requires that the only state is a value of bytes with a
+	// TTL on the wall clock, and that there is no tier. The owner calls Revise and TrimLogs in the place of Bind.
+	Logged bool
 	// OnRestore is called for each value that a restore converts, because a slow migration reads few bytes. Its error
 	// ends the restore. It may be nil.
 	OnRestore func() error
@@ -162,6 +165,8 @@ type core struct {
 	timed   bool
 	domains [2]domain
 
+	// logs is nil without Options.Logged.
+	logs *logs
 	// cache is nil without a tier.
 	cache    *Cache
 	delta    deltaTracker
@@ -260,6 +265,9 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	}
 	if o.Tier != nil {
 		c.cache = newCache(c, &o, spills)
+	}
+	if o.Logged {
+		c.logs = newLogs(c)
 	}
 	c.holders.Store(1) // Each snapshot is a further holder, and may outlive Close.
 	// A delta is written from the tables, so it requires that they hold all state. Those of a filled tier do not.

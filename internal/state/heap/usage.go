@@ -68,6 +68,10 @@ func (c *core) reportUsage(moreArrays, moreArena int) {
 		return
 	}
 	arrays, arena := float64(u.arrays)+float64(moreArrays), float64(c.arena.Extent()+moreArena)
+	if l := c.logs; l != nil {
+		l.field.Outside = l.memory.BlockBytes
+		arrays += float64(l.memory.IndexBytes)
+	}
 	// The bytes that a field keeps outside the entries are known exactly, so the shares divide only the rest.
 	for _, f := range c.fields {
 		arena -= float64(f.Outside)

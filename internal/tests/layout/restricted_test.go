@@ -44,6 +44,7 @@ var unsafeUsers = map[string]string{
 	"internal/operator/windows/general":   "stores windows in state memory",
 	"internal/state/entry":                "defines the fields of an entry in state memory",
 	"internal/state/hashmap":              "stores the entries of map states in the arena",
+	"internal/state/keylog":               "stores the index of a log in state memory",
 	"internal/state/memory":               "maps state memory outside the Go heap",
 	"internal/state/sequence":             "keeps its nodes in the arena",
 	"internal/state/spill":                "keeps the heads of collections in entries",
