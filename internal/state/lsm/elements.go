@@ -116,6 +116,9 @@ func (e *elements) Last(from, to []byte) ([]byte, error) {
 }
 
 func (e *elements) Put(key, value []byte) error {
+	if err := e.tier.openForElements(); err != nil {
+		return err
+	}
 	e.tier.notePut(key, value)
 	return e.add(write{key: key, value: value})
 }

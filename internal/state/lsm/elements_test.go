@@ -2,6 +2,7 @@ package lsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"hash/maphash"
 	"maps"
@@ -29,9 +30,9 @@ func newElements(t *testing.T) *elements {
 	return &tier.elements
 }
 
-// elementKey returns distinct keys. Some differ only in trailing zeros, and some only after their first 16 bytes.
+// elementKey returns distinct keys. Some differ only in trailing zeros, and some only after their heads.
 func elementKey(n int) []byte {
-	key := fmt.Appendf(spill.GroupKey(n%2), "%s%d", strings.Repeat("x", n/2%3*7), n/12)
+	key := fmt.Appendf(spill.GroupKey(n%2), "%s%d", strings.Repeat("x", n/2%3*(headBytes/2-1)), n/12)
 	return append(key, make([]byte, n/6%2)...)
 }
 
@@ -136,4 +137,44 @@ func TestUnsortedRowsDrainInOrder(t *testing.T) {
 			t.Errorf("%d rows drain as %q", n, keys)
 		}
 	}
+}
+
+// Rows whose sort keys begin alike must be compared byte by byte, which is several times slower.
+func TestSortKeysSeparateTheRowsOfFewMaps(t *testing.T) {
+	const rows = 1000
+	e := newElements(t)
+	for i := range rows {
+		key := binary.BigEndian.AppendUint64(spill.GroupKey(i%2), uint64(i%4))
+		expect.NoError(t, e.Put(fmt.Appendf(key, "order-%03d", i), []byte("row")))
+	}
+	distinct := map[uint64]bool{}
+	for _, k := range e.unsorted.sortKeys() {
+		distinct[k>>placeBits] = true
+	}
+	if len(distinct) != rows {
+		t.Errorf("%d rows have %d distinct sort keys", rows, len(distinct))
+	}
+}
+
+func TestTierThatBeginsWithElementsHasAFilter(t *testing.T) {
+	const rows = 1000
+	d := open(t, Options{Dir: "state", FS: vfs.NewMem()})
+	tier := d.LazyTier("op")
+	e := tier.Elements()
+	expect.NoError(t, tier.Maintain(rows*cachedKeyBytes))
+	for i := range rows {
+		expect.NoError(t, e.Put(elementKey(i), []byte("row")))
+	}
+	expect.NoError(t, e.Commit())
+	for i := range 2 * rows {
+		row, err := e.Get(elementKey(i))
+		if err != nil || (row != nil) != (i < rows) {
+			t.Errorf("key %d has the row %q; error %v", i, row, err)
+		}
+	}
+	if tier.filter.misses > rows/10 {
+		t.Errorf("%d of %d absent keys were sought in the database", tier.filter.misses, rows)
+	}
+	tier.Close()
+	expect.NoError(t, d.Close())
 }

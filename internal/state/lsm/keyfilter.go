@@ -15,6 +15,9 @@ import (
 // A filter is not stored, and can neither grow nor forget. A scan of the tier builds it, also after a restore and when it
 // has filled up. The reads that find nothing pay for that scan: for a million rows it begins after 62,500 such misses, and
 // advances by 128 rows for each further miss. So it never stalls the stage for long, and costs about as much as the misses have.
+//
+// A tier that begins with spilled collections has a filter from the start. A store with a few large maps spills them all at
+// once, so the first scan would be long, and so would the wait for it.
 const (
 	// The filters of all tiers take at most 1/filterShare of the memory: 32 of 256 MB, which suits 25 million keys.
 	filterShare = 8
@@ -45,6 +48,8 @@ type keyFilter struct {
 	added      atomic.Int64
 	// misses counts the reads without a result that have not paid for a scan yet.
 	misses int64
+	// cachedKeys estimates the keys that the store will soon write.
+	cachedKeys int64
 }
 
 // add must be called for each key that is written.
@@ -67,12 +72,13 @@ func (f *keyFilter) excludes(key []byte) bool {
 // maintainFilter begins or continues the scan, as far as the misses have paid for it. cached is the size of the store.
 func (t *Tier) maintainFilter(cached int64) error {
 	f := &t.filter
+	f.cachedKeys = cached / cachedKeyBytes
 	if f.misses < minStepMisses {
 		return nil
 	}
 	if !f.scanning {
 		added := f.added.Load()
-		size := t.filterSize(f.keys + added + cached/cachedKeyBytes)
+		size := t.filterSize(f.keys + added + f.cachedKeys)
 		hasFilledUp := added >= f.keys/2
 		canDouble := size > 2*f.bits.Bytes()
 		isBetter := hasFilledUp || canDouble

@@ -48,14 +48,26 @@ func (d *Disk) openTier(name, dir string, r role) (*Tier, error) {
 
 // open must precede each use of the database. Its first call provides the database. A failure is permanent.
 func (t *Tier) open() error {
+	t.opening.Do(t.provideDatabase)
+	return t.openErr
+}
+
+// openForElements is open for the stage's write of an element. If that is the first use, the tier is empty and has no
+// other writer, so it gets a filter without a scan.
+func (t *Tier) openForElements() error {
 	t.opening.Do(func() {
-		if t.disk.o.parks() && !t.large.Load() {
-			t.openErr = t.joinShared()
-		} else {
-			t.openErr = t.openDatabase(forStore)
-		}
+		t.replaceFilter(t.filterSize(t.filter.cachedKeys))
+		t.provideDatabase()
 	})
 	return t.openErr
+}
+
+func (t *Tier) provideDatabase() {
+	if t.disk.o.parks() && !t.large.Load() {
+		t.openErr = t.joinShared()
+	} else {
+		t.openErr = t.openDatabase(forStore)
+	}
 }
 
 // usable is like open, but also returns the fatal error of the database.

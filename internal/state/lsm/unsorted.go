@@ -2,6 +2,7 @@ package lsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"hash/maphash"
 	"slices"
 
@@ -38,6 +39,8 @@ type unsorted struct {
 	rows []unsortedRow
 	// index maps the hash of a key to its place in rows.
 	index map[uint64]uint32
+	// first is the head of the first key. differs has a bit set wherever the head of another key differs from it.
+	first, differs head
 }
 
 // write is a put or a deletion of a row.
@@ -102,32 +105,39 @@ func (u *unsorted) add(w write, limit int) bool {
 	if exists {
 		u.rows[i] = r
 	} else {
+		u.noteHead(w.key)
 		u.index[hash] = uint32(len(u.rows))
 		u.rows = append(u.rows, r)
 	}
 	return true
 }
 
-// The first headBytes of a key name its collection. A sort key has the first sortBytes of them in which the keys of the
-// buffer differ, and then the place of the row, for which placeBits are enough (see maxUnsorted).
-const headBytes, sortBytes, placeBits = 16, 5, 24
+// A sort key has the first sortBytes bytes of the head in which the keys of the buffer differ, and then the place of the
+// row, for which placeBits are enough (see maxUnsorted). Eleven bytes of a key name its collection. The head reaches well
+// beyond them, because the keys of a map often begin alike, and the buffer has many rows of each map if the maps are few.
+const headBytes, sortBytes, placeBits = 48, 5, 24
 
-// headOf returns the first bytes of a key, padded with zeros.
-func (u *unsorted) headOf(r unsortedRow) (head [headBytes]byte) {
-	copy(head[:], u.keyOf(r))
-	return head
+// head has the first bytes of a key, padded with zeros.
+type head [headBytes]byte
+
+// noteHead must be called for each key before its row is added. The key is then still in the processor's cache.
+func (u *unsorted) noteHead(key []byte) {
+	var h head
+	copy(h[:], key)
+	if len(u.rows) == 0 {
+		u.first = h
+		u.differs = head{}
+	}
+	words := binary.NativeEndian
+	for i := 0; i < headBytes; i += 8 {
+		changed := words.Uint64(h[i:]) ^ words.Uint64(u.first[i:])
+		words.PutUint64(u.differs[i:], words.Uint64(u.differs[i:])|changed)
+	}
 }
 
 // differingBytes returns the first sortBytes offsets at which the heads of the keys differ.
 func (u *unsorted) differingBytes() (offsets []int) {
-	var differs [headBytes]byte
-	first := u.headOf(u.rows[0])
-	for _, r := range u.rows {
-		for i, b := range u.headOf(r) {
-			differs[i] |= b ^ first[i]
-		}
-	}
-	for i, d := range differs {
+	for i, d := range u.differs {
 		if d != 0 && len(offsets) < sortBytes {
 			offsets = append(offsets, i)
 		}
@@ -137,22 +147,28 @@ func (u *unsorted) differingBytes() (offsets []int) {
 
 func (u *unsorted) rowOf(sortKey uint64) unsortedRow { return u.rows[sortKey&(1<<placeBits-1)] }
 
-// sortKeys returns the sort keys of the rows in the order of their keys. Numbers sort several times as fast as keys,
-// so it compares keys only among the rows whose numbers begin alike.
+// sortKeys returns the sort keys of the rows, in the order of the rows.
 func (u *unsorted) sortKeys() []uint64 {
-	if len(u.rows) == 0 {
-		return nil
-	}
 	offsets := u.differingBytes()
 	keys := make([]uint64, len(u.rows))
 	for place, r := range u.rows {
-		head := u.headOf(r)
+		key := u.keyOf(r)
 		var n uint64
 		for _, i := range offsets {
-			n = n<<8 | uint64(head[i])
+			n <<= 8
+			if i < len(key) {
+				n |= uint64(key[i])
+			}
 		}
 		keys[place] = n<<placeBits | uint64(place)
 	}
+	return keys
+}
+
+// sorted returns the sort keys of the rows in the order of their keys. Numbers sort several times as fast as keys,
+// so it compares keys only among the rows whose numbers begin alike.
+func (u *unsorted) sorted() []uint64 {
+	keys := u.sortKeys()
 	slices.Sort(keys)
 	compare := func(x, y uint64) int { return bytes.Compare(u.keyOf(u.rowOf(x)), u.keyOf(u.rowOf(y))) }
 	for first, end := 0, 0; first < len(keys); first = end {
@@ -174,7 +190,7 @@ func (u *unsorted) resize(capacity int) {
 // drain passes the writes to fn in the order of their keys, and empties the buffer.
 func (u *unsorted) drain(fn func(write) error) error {
 	defer u.reset()
-	for _, k := range u.sortKeys() {
+	for _, k := range u.sorted() {
 		if err := fn(u.writeOf(u.rowOf(k))); err != nil {
 			return err
 		}
