@@ -88,6 +88,7 @@ func (c *Cache) startFlush() *dirtyFlush {
 	}
 	c.store.stopDeltas()
 	c.written = true
+	c.creditFlush()
 	if last := c.lastFlush; last != nil && last.isDone() && !last.skipped {
 		last.prev = nil // earlier flushes are no longer needed
 	}

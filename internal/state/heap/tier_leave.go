@@ -13,7 +13,8 @@ import (
 // disk. The other half keeps a state of a steady size from moving back and forth.
 //
 // The size of the tier's files includes deleted rows, so only a scan can tell that the state fits. The input pays for
-// that survey: after one that has read 10,000 rows, the next waits for 640,000 records.
+// that survey: after one that has read 10,000 rows, the next waits for 640,000 records. Snapshots pay for it too, because
+// they are most of what the tier costs a slow job.
 const (
 	// recordsPerSurveyedRow keeps the surveys below a hundredth of the CPU time.
 	recordsPerSurveyedRow = 64
@@ -22,6 +23,9 @@ const (
 	// minLeaveWait is the lowest number of records between two surveys. It pays for the seeks, and for a new database
 	// if the state soon grows again.
 	minLeaveWait = 1 << 16
+	// A snapshot through the tier creates, links and uploads files however little has changed. That takes a few
+	// milliseconds, or about as long as recordsPerFlush records.
+	recordsPerFlush = 1 << 13
 )
 
 // leaving decides when the store surveys its state.
@@ -48,6 +52,15 @@ func (s *survey) add(row []byte, bytes int) bool {
 	s.cost += 1 + int64(len(row)/surveyedBytes)
 	s.bytes += int64(bytes)
 	return s.bytes <= s.limit
+}
+
+// creditFlush counts a snapshot that goes through the tier towards the next survey.
+func (c *Cache) creditFlush() {
+	// A survey counts on the smallest arena. If the budget is far from having one for each store, a state that seems to
+	// fit is soon evicted again, and would move back and forth every few snapshots.
+	if c.share.Nominal() >= minArena/2 {
+		c.leaving.wait -= recordsPerFlush
+	}
 }
 
 // IsSurveyDue counts input records, and reports whether LeaveTier should be called. No batch may be bound.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/state/heap"
@@ -21,53 +22,64 @@ const (
 func (t *Tier) Files() heap.TierFiles {
 	t.captures++
 	dir := fmt.Sprintf("%s-captured-%d", t.dir, t.captures)
-	return &capture{tier: t, dir: dir, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
+	c := &capture{tier: t, dir: dir, overlay: overlayWriter{fs: t.disk.fs, path: dir + "-overlay"}}
+	c.hot = heldRows{to: &c.overlay, isReleased: t.parked == nil}
+	return c
 }
 
-// capture is a point-in-time copy of a database: a directory with hard links to its files. Pebble's
+// capture is a point-in-time copy of a database: a directory with hard links to its files, and an overlay. Pebble's
 // empty marker files are not listed; makeMarkers recreates them.
 type capture struct {
-	tier    *Tier
-	dir     string
-	has     features
-	files   []heap.TierFile
+	tier *Tier
+	// dir is the directory of links, unless the capture shares those of an earlier capture.
+	dir   string
+	links *links
+	has   features
+	files []heap.TierFile
+	// hot takes the rows for the overlay.
+	hot     heldRows
 	overlay overlayWriter
 }
 
-func (c *capture) Overlay() heap.Rows { return &c.overlay }
+func (c *capture) Overlay() heap.Rows { return &c.hot }
 
 func (c *capture) Capture() error {
+	if err := c.captureDatabase(); err != nil {
+		return err
+	}
+	if err := c.hot.release(); err != nil {
+		return err
+	}
 	c.has.overlaid = c.overlay.w != nil
 	c.has.patched = c.overlay.patched || c.tier.patched.Load()
 	c.has.spilled = c.tier.spilled.Load()
-	if err := c.link(); err != nil || c.overlay.w == nil {
-		return err
+	c.files = slices.Clone(c.links.files)
+	if !c.has.overlaid {
+		return nil
 	}
 	f, err := c.overlay.close()
-	if err != nil {
-		return err
-	}
 	c.files = append(c.files, f)
-	fs := c.tier.disk.fs
-	return withRemedy(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
+	return err
 }
 
-// checkpoint creates a directory with the files that hold all rows.
-func (t *Tier) checkpoint(dir string) error {
+// captureDatabase sets links.
+func (c *capture) captureDatabase() error {
+	t := c.tier
 	if err := t.flushAndWait(); err != nil {
 		return err
 	}
 	if t.parked != nil {
-		return t.linkParked(dir)
+		return c.captureParked()
 	}
-	return withRemedy(t.db.Checkpoint(dir))
+	return c.link(func(dir string) error { return t.db.Checkpoint(dir) })
 }
 
-// link creates the directory and lists its files.
-func (c *capture) link() error {
+// link sets links to a new directory, which create fills, and lists its files.
+func (c *capture) link(create func(dir string) error) error {
 	t := c.tier
-	if err := t.checkpoint(c.dir); err != nil {
-		return err
+	c.links = newLinks(t.disk.fs, c.dir)
+	if err := create(c.dir); err != nil {
+		return withRemedy(err)
 	}
 	names, err := t.disk.fs.List(c.dir)
 	if err != nil {
@@ -82,7 +94,10 @@ func (c *capture) link() error {
 			return err
 		}
 		sum := r.written()
-		c.files = append(c.files, heap.TierFile{Name: name, Immutable: isTable(name), Exclusive: !isTable(name), Size: sum.size, CRC: sum.crc})
+		// The manifest of an open database grows with each snapshot, but that of a parked one is only ever replaced.
+		isImmutable := isTable(name) || t.parked != nil
+		file := heap.TierFile{Name: name, Immutable: isImmutable, Exclusive: !isImmutable, Size: sum.size, CRC: sum.crc}
+		c.links.files = append(c.links.files, file)
 	}
 	return t.health.err() // the manifest may be incomplete
 }
@@ -97,15 +112,22 @@ func (c *capture) List() []heap.TierFile { return c.files }
 
 func (c *capture) Open(name string) (io.ReadCloser, error) {
 	fs := c.tier.disk.fs
-	return fs.Open(fs.PathJoin(c.dir, name))
+	if name == overlayName {
+		return fs.Open(c.overlay.path)
+	}
+	return fs.Open(fs.PathJoin(c.links.dir, name))
 }
 
 func (c *capture) Close() error {
 	if c.overlay.w != nil {
 		_, _ = c.overlay.close() // the overlay is discarded
 	}
-	fs := c.tier.disk.fs
-	return errors.Join(fs.RemoveAll(c.overlay.path), fs.RemoveAll(c.dir))
+	err := c.links.release()
+	c.links = nil
+	if c.overlay.file != nil {
+		err = errors.Join(err, c.tier.disk.fs.Remove(c.overlay.path))
+	}
+	return err
 }
 
 // Size implements heap.Tier.

@@ -2,6 +2,7 @@ package lsm
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -60,35 +61,39 @@ func (j *journal) write(rest []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// replay applies all batches, whose keys are in a key space, to a tier's own database.
-func (j *journal) replay(from keySpace, to *Tier) error {
-	if j.size == 0 {
-		return nil
+// each calls fn with each batch, which is valid only during the call.
+func (j *journal) each(fn func(batch []byte) error) (err error) {
+	var r io.Reader = bytes.NewReader(j.tail)
+	if j.written > 0 {
+		f, err := j.fs.Open(j.path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		r = io.MultiReader(bufio.NewReader(f), r)
 	}
-	if err := j.write(j.tail); err != nil {
-		return err
-	}
-	f, err := j.fs.Open(j.path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	r := bufio.NewReader(f)
 	var batch []byte
 	for left := j.size; left > 0; left -= int64(journalHeader + len(batch)) {
 		if batch, err = readBatch(r, batch, left); err != nil {
 			return fmt.Errorf("read %s: %w", j.path, err)
 		}
+		if err := fn(batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replay applies all batches, whose keys are in a key space, to a tier's own database.
+func (j *journal) replay(from keySpace, to *Tier) error {
+	return j.each(func(batch []byte) error {
 		changes := writeBatch{to, to.db.NewBatch()}
 		if err := copyBatch(changes.b, batch, len(from)); err != nil {
 			changes.Abort()
 			return err
 		}
-		if err := changes.Commit(); err != nil {
-			return err
-		}
-	}
-	return nil
+		return changes.Commit()
+	})
 }
 
 var errCorruptJournal = fmt.Errorf("the file is corrupt: %w", errUnsafeDir)
@@ -113,31 +118,37 @@ func readBatch(r io.Reader, buf []byte, limit int64) ([]byte, error) {
 	return buf, nil
 }
 
-// copyBatch adds the writes of an encoded batch to another batch, without the first skip bytes of their keys.
-func copyBatch(to *pebble.Batch, batch []byte, skip int) error {
+// eachWrite calls fn with the writes of an encoded batch, without the first skip bytes of their keys.
+func eachWrite(batch []byte, skip int, fn func(kind pebble.InternalKeyKind, key, value []byte) error) error {
 	r := batchrepr.Read(batch)
 	for {
 		kind, key, value, ok, err := r.Next()
 		if !ok {
 			return err
 		}
-		switch kind {
-		case pebble.InternalKeyKindSet:
-			err = to.Set(key[skip:], value, nil)
-		case pebble.InternalKeyKindMerge:
-			err = to.Merge(key[skip:], value, nil)
-		case pebble.InternalKeyKindDelete, pebble.InternalKeyKindDeleteSized:
-			err = to.Delete(key[skip:], nil)
-		case pebble.InternalKeyKindRangeDelete:
-			// The value is the end of the range, and so a key too.
-			err = to.DeleteRange(key[skip:], value[skip:], nil)
-		default:
-			err = fmt.Errorf("unexpected write of kind %v in a journal", kind)
-		}
-		if err != nil {
+		if err := fn(kind, key[skip:], value); err != nil {
 			return err
 		}
 	}
+}
+
+// copyBatch adds the writes of an encoded batch to another batch, without the first skip bytes of their keys.
+func copyBatch(to *pebble.Batch, batch []byte, skip int) error {
+	return eachWrite(batch, skip, func(kind pebble.InternalKeyKind, key, value []byte) error {
+		switch kind {
+		case pebble.InternalKeyKindSet:
+			return to.Set(key, value, nil)
+		case pebble.InternalKeyKindMerge:
+			return to.Merge(key, value, nil)
+		case pebble.InternalKeyKindDelete, pebble.InternalKeyKindDeleteSized:
+			return to.Delete(key, nil)
+		case pebble.InternalKeyKindRangeDelete:
+			// The value is the end of the range, and so a key too.
+			return to.DeleteRange(key, value[skip:], nil)
+		default:
+			return fmt.Errorf("unexpected write of kind %v in a journal", kind)
+		}
+	})
 }
 
 // reset empties the journal and removes its file.

@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // An open database takes about a megabyte however few rows it has. So in a job with many stores, a tier with few
 // rows parks its database: it keeps the database closed, reads and writes a copy of the rows in the shared
 // database, and appends each write to a journal. Before a snapshot takes the files, the tier opens its database for a
-// moment and applies the journal. Snapshots therefore do not depend on whether a database is parked.
+// moment and applies the journal, unless that is small enough for the overlay (parked_capture.go). The format of a
+// snapshot therefore does not depend on whether a database is parked.
 //
 // The parked database and the journal together always have the same rows as the tier's key space.
 const (
@@ -35,7 +34,14 @@ type parked struct {
 	// files lists the tier's directory. It is empty until the database is created. size is that of the tables.
 	files []string
 	size  int64
+	// links has the files for snapshots, or is nil if no snapshot has needed them since they have changed.
+	links *links
+	// overlaid counts the bytes of the journal in the overlays since the last update; see maxOverlaid.
+	overlaid int64
 }
+
+// exists reports whether the database has been created.
+func (p *parked) exists() bool { return len(p.files) > 0 }
 
 // commitParked commits a batch of the shared database, and closes it.
 func (t *Tier) commitParked(b *pebble.Batch) error {
@@ -98,9 +104,12 @@ func (t *Tier) update() error {
 		return err
 	}
 	// A snapshot needs a manifest, so the first update creates the database even if there is nothing to apply.
-	exists := len(p.files) > 0
-	if exists && p.journal.size == 0 {
+	if p.exists() && p.journal.size == 0 {
 		return nil
+	}
+	p.overlaid = 0
+	if err := p.dropLinks(); err != nil {
+		return t.failOn(err)
 	}
 	own, err := t.disk.openTier(t.name, t.dir, forUpdate)
 	if err != nil {
@@ -152,26 +161,6 @@ func (t *Tier) finishCompactions() error {
 			return t.health.err()
 		}
 	}
-}
-
-// linkParked is DB.Checkpoint for a parked database.
-func (t *Tier) linkParked(dir string) error {
-	fs := t.disk.fs
-	if err := t.update(); err != nil {
-		return err
-	}
-	err := fs.MkdirAll(dir, 0o777)
-	for _, name := range t.parked.files {
-		from, to := fs.PathJoin(t.dir, name), fs.PathJoin(dir, name)
-		switch {
-		case err != nil:
-		case isTable(name):
-			err = vfs.LinkOrCopy(fs, from, to)
-		case strings.HasPrefix(name, manifestPrefix):
-			err = vfs.Copy(fs, from, to)
-		}
-	}
-	return withRemedy(err)
 }
 
 // parkRestored returns a tier with the rows of a database that was opened forUpdate. It closes own.

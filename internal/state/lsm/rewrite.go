@@ -76,7 +76,7 @@ func (t *Tier) rewriteParked(groups keygroup.Range, current rowFunc) error {
 	p := t.parked
 	p.files = nil
 	p.size = 0
-	if err := errors.Join(p.journal.reset(), t.disk.fs.RemoveAll(t.dir)); err != nil {
+	if err := errors.Join(p.journal.reset(), p.dropLinks(), t.disk.fs.RemoveAll(t.dir)); err != nil {
 		return err
 	}
 	kept := &sharedLoad{tier: t, commit: t.commitParked}

@@ -103,7 +103,7 @@ func (t *Tier) leaveShared() error {
 	defer p.shared.release()
 	t.disk.budget.Withhold(-parkedCost)
 	first, end := t.space.bounds(nil, nil)
-	err := errors.Join(t.db.DeleteRange(first, end, pebble.NoSync), p.journal.reset())
+	err := errors.Join(t.db.DeleteRange(first, end, pebble.NoSync), p.journal.reset(), p.dropLinks())
 	t.db = nil
 	t.space = nil
 	t.parked = nil
