@@ -19,6 +19,17 @@ func TestARunPrintsEachAgeAndARestart(t *testing.T) {
 	}
 }
 
+func TestTheSlowJobPrintsOneLine(t *testing.T) {
+	var out strings.Builder
+	if err := run(t.Context(), strings.Fields("-slow -keys 1 -per 2 -peak 100 -ages 3 -over 2"), &out); err != nil {
+		t.Fatal(err)
+	}
+	// Each of the 8 counters emits the numbers from 1 to 7.
+	if !regexp.MustCompile(`^slow finished sum=224 cpu=\d+ns rss=\d+MB written=\d+MB .*\n$`).MatchString(out.String()) {
+		t.Errorf("got the output:\n%s", &out)
+	}
+}
+
 func TestBadFlagsAreRefused(t *testing.T) {
 	for args, want := range map[string]string{
 		"-ages 10": "-over", "-shapes joins": `"joins"`, "-standby": "-pace", "-input files -keys 5": "-input records",

@@ -3,13 +3,15 @@
 //	go run ./runtime/aging -backend heap -ages 100,1000
 //	go run ./runtime/aging -shapes values -keys 400000 -memory 80mb -pace 400ms -over 48 -ages 64
 //	go run ./runtime/aging -shapes values -keys 10000 -per 10 -standby -pace 10s -ages 30 -over 24
+//	go run ./runtime/aging -slow
 //
 // The first command runs eight shapes side by side, and the second a quiet job. The third takes five minutes, and
-// prints the monthly bill of a job with a warm standby. The program needs Linux for the fields rss and fds.
+// prints the monthly bill of a job with a warm standby. The fourth runs the slow job. The program needs
+// Linux for the fields rss and fds.
 //
 // # Method
 //
-// The job runs at parallelism 2, with incremental checkpoints and a local copy. Each step feeds -per records, advances
+// The job runs at parallelism -p, with incremental checkpoints and a local copy. Each step feeds -per records, advances
 // event time by an hour, and takes one checkpoint. State, input files and topics live for -life steps. Keys never
 // repeat, unless -keys loads a fixed set first. A directory imitates an object storage, and counts the requests that
 // S3 would receive. Kafka is imitated within the process, so its data counts as heap.
@@ -28,11 +30,22 @@
 //   - tables: A table whose rows are deleted again, a GroupBy and a JoinOn.
 //   - hourly: A file sink with a folder and a marker for each hour.
 //   - kafka, kafkalog: An exactly-once Kafka sink, with transactions or with a write-ahead log.
+//   - slow: Eight operators that count the records of each key, and four that keep each record until a timer.
 //   - none: Only the source.
 //   - all: eventdedupe, tumbling, sliding, sessions, join, temporal, pattern and tables.
 //
 // The shapes dedupe, ttl, ttlmap and latest expire by the wall clock and need -pace. If a step takes longer than the
 // pace, less data is live.
+//
+// # The slow job
+//
+// With -slow, twelve operators at parallelism 3 have 10 MB of state in a budget of 16 MB. A backlog sends many of them to
+// the disk. Then follow 100 steps of 880 records, which stand for 440 records per second and a checkpoint every 2 s. The
+// steps do not wait, unless -pace is set. With -keys 20000, the state exceeds the budget after the backlog too.
+//
+// The only line has the sum of all counts and the peak memory of the process. Its other fields cover the steps after the
+// backlog: the CPU time per record, the uploaded bytes and files, and at the end the memory of keyed state and the files in
+// the storage.
 //
 // # Output
 //

@@ -27,9 +27,14 @@ func (m *machine) builder() (func(*stream.Job), error) {
 	return func(j *stream.Job) {
 		in := m.source(j)
 		for _, name := range m.shapes {
-			stream.To(known[name](in, name), name+"-out", connector.Discard[Record]())
+			discard(known[name](in, name), name)
 		}
 	}, nil
+}
+
+// discard ends the output of the operator or the shape with an id.
+func discard[T any](out stream.Stream[T], id string) {
+	stream.To(out, id+"-out", connector.Discard[T]())
 }
 
 func (m *machine) source(j *stream.Job) records {

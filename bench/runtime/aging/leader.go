@@ -31,6 +31,9 @@ func (m *machine) lead(ctx context.Context, args []string, out io.Writer) (err e
 	if err := m.checkpoint(ctx, m.keys); err != nil {
 		return err
 	}
+	if m.isSlow {
+		return m.measureSlow(ctx, out)
+	}
 	marks := io.Discard
 	if m.standby {
 		child, startErr := m.startStandby(args, out)
@@ -55,15 +58,13 @@ func (m *machine) lead(ctx context.Context, args []string, out io.Writer) (err e
 
 // growTo runs the steps from step to age, and prints what the last -over steps have cost.
 func (m *machine) growTo(ctx context.Context, step, age int64, marks, out io.Writer) error {
-	for ; step < age-m.over; step++ {
-		if err := m.runStep(ctx, step); err != nil {
-			return err
-		}
+	if err := m.runSteps(ctx, step, age-m.over); err != nil {
+		return err
 	}
 	from := m.used()
 	fmt.Fprint(marks, "<")
 	var snapshot float64
-	for ; step < age; step++ {
+	for step = age - m.over; step < age; step++ {
 		if err := m.runStep(ctx, step); err != nil {
 			return err
 		}
@@ -77,6 +78,16 @@ func (m *machine) growTo(ctx context.Context, step, age int64, marks, out io.Wri
 	}
 	fmt.Fprint(marks, ">")
 	return m.writeProfile(age)
+}
+
+// runSteps runs the steps from first up to, but excluding, end.
+func (m *machine) runSteps(ctx context.Context, first, end int64) error {
+	for step := first; step < end; step++ {
+		if err := m.runStep(ctx, step); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (m *machine) runStep(ctx context.Context, step int64) error {

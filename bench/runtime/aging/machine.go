@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,6 +24,8 @@ type machine struct {
 	traffic     traffic
 	registry    *prometheus.Registry
 	gate        gate
+	// sum is that of the results of the shape slow.
+	sum atomic.Int64
 	// broker is nil if the job does not use Kafka.
 	broker *broker
 	job    *runner.Handle
@@ -39,7 +42,8 @@ func (m *machine) inBucket(name string) string { return filepath.Join(m.root, "b
 // start starts the job. stop cancels it and waits for its end.
 func (m *machine) start(ctx context.Context, interval time.Duration) (stop func(), err error) {
 	opts := []runner.Option{
-		runner.WithStorage(m.bucket), runner.WithParallelism(2), runner.WithRegisterer(m.registry), runner.WithStandby(),
+		runner.WithStorage(m.bucket), runner.WithParallelism(m.parallelism), runner.WithRegisterer(m.registry),
+		runner.WithStandby(), runner.WithEnvironment(os.Environ()), // release.sh configures another commit in this way.
 		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
 		runner.WithOption("state.backend.type", m.backend),
 		runner.WithOption("state.backend.lsm.memory", m.memory),

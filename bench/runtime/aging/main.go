@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/bench/internal/process"
 )
 
 const allShapes = "eventdedupe,tumbling,sliding,sessions,join,temporal,pattern,tables"
@@ -21,16 +23,17 @@ const never = math.MaxInt32
 
 // settings holds the flags.
 type settings struct {
-	shapes                   []string
-	ages                     []int64
-	input                    string
-	over, per, life, size    int64
-	peak, failEvery, keys    int64
-	operators, cleanup, port int
-	pace, scan               time.Duration
-	drift, standby           bool
-	backend, memory, options string
-	profile, child           string
+	shapes                     []string
+	ages                       []int64
+	input                      string
+	over, per, life, size      int64
+	peak, failEvery, keys      int64
+	operators, cleanup, port   int
+	parallelism                int
+	pace, scan                 time.Duration
+	drift, standby, isSlow     bool
+	backend, memory, options   string
+	profile, cpuProfile, child string
 	// brokerAddress is that of the imitated Kafka, once it runs.
 	brokerAddress string
 }
@@ -39,6 +42,8 @@ func parseFlags(args []string) (s settings, _ error) {
 	f := flag.NewFlagSet("aging", flag.ExitOnError)
 	shapes := f.String("shapes", "all", "operators and sinks, side by side; the program's documentation lists them")
 	ages := f.String("ages", "100,1000", "the steps after which a line is printed")
+	f.BoolVar(&s.isSlow, "slow", false, "print one line for a slow job after a backlog; changes the defaults to "+slowFlags)
+	f.IntVar(&s.parallelism, "p", 2, "parallelism")
 	f.StringVar(&s.input, "input", "records", "records, files or topics")
 	f.Int64Var(&s.over, "over", 40, "steps that a line averages")
 	f.Int64Var(&s.per, "per", 100, "records per step")
@@ -58,9 +63,13 @@ func parseFlags(args []string) (s settings, _ error) {
 	f.StringVar(&s.options, "options", "", "further options, as key=value,key=value")
 	f.IntVar(&s.port, "port", 0, "port of the imitated Kafka broker")
 	f.StringVar(&s.profile, "heapprofile", "", "write a heap profile to this name, followed by each age")
+	f.StringVar(&s.cpuProfile, "cpuprofile", "", "file for a CPU profile of the leader")
 	f.StringVar(&s.child, "child", "", "internal: the directory of the run")
 	f.StringVar(&s.brokerAddress, "broker", "", "internal: the address of the imitated Kafka broker")
 	_ = f.Parse(args) // An error ends the process.
+	if s.isSlow {
+		_ = f.Parse(append(strings.Fields(slowFlags), args...))
+	}
 	s.shapes = strings.Split(strings.Replace(*shapes, "all", allShapes, 1), ",")
 	var last int64
 	for text := range strings.SplitSeq(*ages, ",") {
@@ -82,6 +91,8 @@ func (s settings) validate() error {
 		return fmt.Errorf("-input is %q: use records, files or topics", s.input)
 	case s.input != "records" && (s.keys > 0 || s.failEvery != never):
 		return errors.New("-keys and -fail need -input records")
+	case s.standby && s.isSlow:
+		return errors.New("-slow has no standby")
 	case s.standby && s.pace <= 0:
 		return errors.New("-standby needs -pace, which is its checkpoint interval, such as 10s")
 	}
@@ -103,6 +114,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if s.child != "" {
 		return newMachine(s, s.child, "standby").standBy(ctx, out)
 	}
+	stopProfile, err := process.Profile(s.cpuProfile)
+	if err != nil {
+		return err
+	}
+	defer stopProfile()
 	root, err := os.MkdirTemp("", "aging")
 	if err != nil {
 		return err

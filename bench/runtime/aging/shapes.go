@@ -85,6 +85,7 @@ func (m *machine) knownShapes() map[string]shape {
 			return stream.Match(byGroup(in), id, p, odd)
 		},
 		"tables": m.tables,
+		"slow":   m.slow,
 		"hourly": func(in records, id string) records {
 			stream.To(stream.Map(in, keyOf), id, filesink.New(
 				filesink.Remote(m.bucket, "remote://bucket/out"), filesink.Lines(), filesink.RollAge(15*time.Minute),
