@@ -55,11 +55,16 @@ func (p passedTimes) appendWith(dst passedTimes, ts, oldest int64) passedTimes {
 	}
 	dst = binary.AppendVarint(dst, ts)
 	kept := 1
+	// The first run bytes of p are times that stay. They are copied together, which is faster than encoding them again.
+	run := 0
 	for passed, rest, ok := p.cut(); ok && kept < maxPassedTimes; passed, rest, ok = rest.cut() {
 		if passed >= oldest {
-			dst = binary.AppendVarint(dst, passed)
+			run = len(p) - len(rest)
 			kept++
+			continue
 		}
+		dst = append(dst, p[:run]...)
+		p, run = rest, 0
 	}
-	return dst
+	return append(dst, p[:run]...)
 }

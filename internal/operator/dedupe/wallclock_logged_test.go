@@ -24,7 +24,7 @@ func TestKeysTakeLittleMoreMemoryThanTheirBytes(t *testing.T) {
 	expect.NoError(t, runner.Run(t.Context(), "job", func(j *stream.Job) {
 		unique := stream.Dedupe(stream.KeyBy(stream.FromSlice(j, "in", ids), func(id string) string { return id }), "dedupe", time.Hour)
 		stream.To(unique, "out", connector.Discard[string]())
-	}, runner.WithParallelism(2), runner.WithOption("state.backend.heap.memory", "32mb"), runner.WithOption("restart-strategy.type", "none")))
+	}, runner.WithParallelism(2), runner.WithOption("state.backend.heap.memory", "34mb"), runner.WithOption("restart-strategy.type", "none")))
 }
 
 // The lsm backend has no logs.

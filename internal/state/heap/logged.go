@@ -24,6 +24,8 @@ type logs struct {
 	groups []keylog.Log
 	next   int
 	memory keylog.Memory
+	// hits counts the keys of the last batch that had a value.
+	hits int
 	// The other fields are reused for each record or batch.
 	record        keylog.Record
 	read, encoded []byte
@@ -66,8 +68,10 @@ func (s *Store[K]) Revise(keys []K, hashes []uint32, revise Reviser) error {
 }
 
 const (
-	// logLead is the number of keys between the prefetch of an index and its search.
-	logLead = 4 * PrefetchStep
+	// These are the numbers of keys between a prefetch and the search of its key.
+	indexLead, recordLead = 4 * PrefetchStep, 2 * PrefetchStep
+	// Hits are frequent above one in frequentHits keys.
+	frequentHits = 8
 	// searchBytes is how much most searches read of an index, and of a key.
 	searchBytes = 64
 )
@@ -87,10 +91,12 @@ func (c *core) revise(hashes []uint32, revise Reviser) error {
 		l.ahead[2*i] = l.groups[int(c.batch[i])-c.groups.First].Home(hash)
 		l.ahead[2*i+1] = uintptr(unsafe.Pointer(unsafe.SliceData(c.batchKey(i)))) // Another core has written it.
 	}
+	// The prefetch of a record searches the index once more, which pays only if it often finds one that is not cached.
+	withRecords := l.hits*frequentHits > len(hashes) && l.memory.BlockBytes > cachedTables
+	l.hits = 0
 	for i, hash := range hashes {
 		if i%PrefetchStep == 0 {
-			from, to := ahead(i, logLead, i == 0, len(hashes))
-			memory.Prefetch(l.ahead[2*from:2*to], searchBytes)
+			c.prefetchLogs(hashes, i, withRecords)
 		}
 		if err := c.reviseKey(i, hash, revise); err != nil {
 			return err
@@ -98,6 +104,15 @@ func (c *core) revise(hashes []uint32, revise Reviser) error {
 	}
 	c.afterBatch(len(hashes))
 	return nil
+}
+
+// prefetchLogs starts to load the memory of the keys that follow key i.
+func (c *core) prefetchLogs(hashes []uint32, i int, withRecords bool) {
+	from, to := ahead(i, indexLead, i == 0, len(hashes))
+	memory.Prefetch(c.logs.ahead[2*from:2*to], searchBytes)
+	for j, end := ahead(i, recordLead, false, len(hashes)); withRecords && j < end; j++ {
+		c.logs.groups[int(c.batch[j])-c.groups.First].PrefetchRecord(c.arena.View(), hashes[j])
+	}
 }
 
 func (c *core) reviseKey(i int, hash uint32, revise Reviser) (err error) {
@@ -114,7 +129,9 @@ func (c *core) reviseKey(i int, hash uint32, revise Reviser) (err error) {
 		return err
 	}
 	exists := outcome == keylog.Found && !hasExpired(r, l.field.Lifetime, c.cur.Expiry())
-	if !exists {
+	if exists {
+		l.hits++
+	} else {
 		r.Value = nil
 	}
 	next, write := revise(i, r.Value, exists)

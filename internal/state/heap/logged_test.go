@@ -208,7 +208,7 @@ func TestLoggedKeysAreSmallAndWrittenOnce(t *testing.T) {
 	r := newLoggedRig(t)
 	r.add(keys, "value")
 	running := r.pool.InUse()
-	if perKey := running / keys; perKey > 70 {
+	if perKey := running / keys; perKey > 75 {
 		t.Errorf("a key of 36 bytes takes %d bytes", perKey)
 	}
 	base := r.checkpoint(func() {})

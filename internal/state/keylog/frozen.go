@@ -119,8 +119,7 @@ const prefetchLead = 8
 // Read sets *r to the record i.
 func (s *Sorted) Read(r *Record, i int) {
 	if later := i + prefetchLead; later < len(s.order) {
-		block, offset := s.log.resolve(location(s.order[later]))
-		s.view.PrefetchRange(s.log.blocks[block].handle, int(offset), 64)
+		s.log.prefetch(s.view, location(s.order[later]))
 	}
 	s.read(r, s.order[i])
 }

@@ -57,6 +57,15 @@ func (x *index) isSparse(records int) bool {
 // slotsFor returns the size of an index that can take half as many records again.
 func slotsFor(records int) int { return max(records*15/8, minSlots) }
 
+// search returns the next slot with a tag, from a position to the end of its run.
+func (x *index) search(tag uint32, from int) (pos int, ok bool) {
+	pos = from
+	for x.slots[pos].tag != tag && x.slots[pos].tag != 0 {
+		pos = x.next(pos)
+	}
+	return pos, x.slots[pos].tag != 0
+}
+
 func (x *index) add(s slot) {
 	pos := x.home(s.tag)
 	for x.slots[pos].tag != 0 {

@@ -53,6 +53,18 @@ func (l *Log) Home(hash uint32) uintptr {
 	return uintptr(unsafe.Pointer(unsafe.SliceData(x.slots))) + uintptr(x.home(x.tagOf(hash))*slotBytes)
 }
 
+// PrefetchRecord starts to load the record that Find would read first. It reads the index.
+func (l *Log) PrefetchRecord(v memory.View, hash uint32) {
+	if l.count == 0 {
+		return
+	}
+	x := &l.index
+	tag := x.tagOf(hash)
+	if pos, ok := x.search(tag, x.home(tag)); ok {
+		l.prefetch(v, x.slots[pos].at)
+	}
+}
+
 // Find searches the record of a key, and sets *r to it.
 func (l *Log) Find(r *Record, v memory.View, hash uint32, key []byte) Outcome {
 	if l.count == 0 {
@@ -60,10 +72,7 @@ func (l *Log) Find(r *Record, v memory.View, hash uint32, key []byte) Outcome {
 	}
 	x := &l.index
 	tag, collisions := x.tagOf(hash), 0
-	for pos := x.home(tag); x.slots[pos].tag != 0; pos = x.next(pos) {
-		if x.slots[pos].tag != tag {
-			continue
-		}
+	for pos, ok := x.search(tag, x.home(tag)); ok; pos, ok = x.search(tag, x.next(pos)) {
 		block, offset := l.resolve(x.slots[pos].at)
 		l.read(r, v, block, offset)
 		if bytes.Equal(r.Key, key) {
@@ -79,7 +88,7 @@ func (l *Log) Find(r *Record, v memory.View, hash uint32, key []byte) Outcome {
 
 // Takes reports whether Append can add a record.
 func (l *Log) Takes(r *Record) bool {
-	return len(r.Key)+len(r.Value) <= maxContent && len(l.blocks) < maxBlocks
+	return max(len(r.Key), len(r.Value)) <= maxLength && len(l.blocks) < maxBlocks
 }
 
 // Reserve makes room in the index for n more records. Like Append, it calls Arena.Fail if the budget is used up.
@@ -94,8 +103,9 @@ func (l *Log) Reserve(m *Memory, n int) {
 // Append copies a record to the end of the log. Its key must be Absent, and the log must take it.
 func (l *Log) Append(m *Memory, r *Record) {
 	l.Reserve(m, 1)
-	if needed := maxHeader + len(r.Key) + len(r.Value); int(l.room-l.end) < needed {
-		l.addBlock(m, r, needed)
+	hasRoom := int(l.room-l.end) >= r.size()
+	if !hasRoom || !l.blocks[len(l.blocks)-1].canEncode(r) {
+		l.addBlock(m, r)
 	}
 	last := len(l.blocks) - 1
 	b := &l.blocks[last]
@@ -107,8 +117,8 @@ func (l *Log) Append(m *Memory, r *Record) {
 	l.count++
 }
 
-func (l *Log) addBlock(m *Memory, first *Record, needed int) {
-	handle := m.Arena.Alloc(max(min(l.bytes/blockShare, maxBlock), minBlock, needed))
+func (l *Log) addBlock(m *Memory, first *Record) {
+	handle := m.Arena.Alloc(max(min(l.bytes/blockShare, maxBlock), minBlock, first.size()))
 	l.blocks = append(l.blocks, block{at: first.At, snapshots: first.Snapshots, handle: handle, previousEnd: l.end})
 	size := m.Arena.Cap(handle)
 	l.end = 0

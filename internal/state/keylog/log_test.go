@@ -53,6 +53,9 @@ func (p *pending) check(t *testing.T, since uint32) {
 	}
 }
 
+// snapshotsAt sometimes rises by more than a block can hold.
+func snapshotsAt(round uint32) uint32 { return round/2 + round/7<<16 }
+
 func TestLogAgainstModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	// The numbers of the blocks wrap around during the test.
@@ -63,8 +66,8 @@ func TestLogAgainstModel(t *testing.T) {
 	for round := range uint32(200) {
 		for range rng.IntN(400) {
 			r := Record{
-				Hash: rng.Uint32() &^ (1<<20 - 1), Snapshots: round / 2, At: rng.Int64() - 1<<62,
-				Key: fmt.Append(nil, rng.Uint64()), Value: []byte(strings.Repeat("v", rng.IntN(3)*rng.IntN(200))),
+				Hash: rng.Uint32() &^ (1<<20 - 1), Snapshots: snapshotsAt(round), At: rng.Int64N(1<<31+1<<28) - 1<<40,
+				Key: fmt.Append(nil, rng.Uint64()), Value: []byte(strings.Repeat("v", rng.IntN(3)*rng.IntN(128))),
 			}
 			if l.Find(new(Record), m.Arena.View(), r.Hash, r.Key) == Absent {
 				l.Append(m, &r)
@@ -85,7 +88,7 @@ func TestLogAgainstModel(t *testing.T) {
 			}
 		}
 		if last != nil {
-			last.check(t, uint32(rng.IntN(2))*(round/2-min(round/2, rng.Uint32N(3))))
+			last.check(t, uint32(rng.IntN(2))*snapshotsAt(round-min(round, rng.Uint32N(5))))
 			m.Arena.Thaw(last.view)
 		}
 		last = &pending{l.Freeze(), m.Arena.Freeze(), slices.Clone(model)}
@@ -117,7 +120,7 @@ func TestLogRefusesWhatWouldMakeItSlowOrSparse(t *testing.T) {
 	if got := l.Find(new(Record), m.Arena.View(), 7, []byte("other")); got != Crowded {
 		t.Errorf("a further key with the same hash has the outcome %d", got)
 	}
-	if l.Takes(&Record{Key: make([]byte, maxContent), Value: []byte{1}}) {
+	if l.Takes(&Record{Key: make([]byte, maxLength+1)}) {
 		t.Error("the log takes a large record")
 	}
 }

@@ -2,6 +2,7 @@ package keylog
 
 import (
 	"encoding/binary"
+	"math"
 
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -17,11 +18,13 @@ type Record struct {
 }
 
 const (
-	// maxContent bounds the key and the value of a record, so that little of a block stays unused.
-	maxContent = 1 << 10
-	// maxHeader is the size of a hash, two lengths, a snapshot number and a time.
-	maxHeader = 4 + 2*binary.MaxVarintLen16 + binary.MaxVarintLen32 + binary.MaxVarintLen64
+	// A stored record begins with its hash (4 bytes), its time (4), its snapshot number (2) and two lengths.
+	headerBytes = 12
+	// maxLength bounds a key and a value.
+	maxLength = math.MaxUint8
 )
+
+func (r *Record) size() int { return headerBytes + len(r.Key) + len(r.Value) }
 
 // block is a block of the arena with consecutive records. They hold their times and snapshot numbers as differences to
 // those of the first.
@@ -33,33 +36,31 @@ type block struct {
 	previousEnd uint32
 }
 
+// canEncode reports whether the differences of a record fit into its header.
+func (b *block) canEncode(r *Record) bool {
+	at := r.At - b.at
+	return at == int64(int32(at)) && r.Snapshots-b.snapshots <= math.MaxUint16
+}
+
 func (b *block) encode(dst []byte, r *Record) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, r.Hash)
-	dst = binary.AppendUvarint(dst, uint64(r.Snapshots-b.snapshots))
-	dst = binary.AppendVarint(dst, r.At-b.at)
-	dst = binary.AppendUvarint(dst, uint64(len(r.Key)))
-	dst = binary.AppendUvarint(dst, uint64(len(r.Value)))
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(r.At-b.at))
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(r.Snapshots-b.snapshots))
+	dst = append(dst, byte(len(r.Key)), byte(len(r.Value)))
 	dst = append(dst, r.Key...)
 	return append(dst, r.Value...)
 }
 
 // decode sets *r to the record at the start of src, and returns its size.
 func (b *block) decode(r *Record, src []byte) (size int) {
-	size = 4
-	snapshots, n := binary.Uvarint(src[size:])
-	size += n
-	at, n := binary.Varint(src[size:])
-	size += n
-	keyBytes, n := binary.Uvarint(src[size:])
-	size += n
-	valueBytes, n := binary.Uvarint(src[size:])
-	size += n
-	r.Hash = binary.LittleEndian.Uint32(src)
-	r.Snapshots = b.snapshots + uint32(snapshots)
-	r.At = b.at + at
-	r.Key = src[size:][:keyBytes]
-	r.Value = src[size+len(r.Key):][:valueBytes]
-	return size + len(r.Key) + len(r.Value)
+	header := src[:headerBytes]
+	r.Hash = binary.LittleEndian.Uint32(header)
+	r.At = b.at + int64(int32(binary.LittleEndian.Uint32(header[4:])))
+	r.Snapshots = b.snapshots + uint32(binary.LittleEndian.Uint16(header[8:]))
+	keyEnd := headerBytes + int(header[10])
+	size = keyEnd + int(header[11])
+	r.Key, r.Value = src[headerBytes:keyEnd], src[keyEnd:size]
+	return size
 }
 
 // A location is the number of a record's block, modulo 2^18, and then the record's offset in that block.
@@ -102,6 +103,13 @@ func (s *records) endOf(block int) uint32 {
 		return s.end
 	}
 	return s.blocks[block+1].previousEnd
+}
+
+// prefetch starts to load a record of a usual size.
+func (s *records) prefetch(v memory.View, at location) {
+	const usualSize = 64
+	block, offset := s.resolve(at)
+	v.PrefetchRange(s.blocks[block].handle, int(offset), usualSize)
 }
 
 // read sets *r to the record at an offset of a block, and returns the offset after it.
