@@ -3,6 +3,8 @@
 //
 // The job inserts 100,000 customers in 100 regions and a million orders. It then applies 10 million upserts and
 // deletions, of which 2 % move a customer. The rate includes the insertions.
+//
+// With -twenty, the same changes go to a job with twenty joins and groupings, which shows the memory of tables.
 package main
 
 import (
@@ -31,8 +33,9 @@ func main() {
 	reads := flag.Int("reads", 0, "measure the cost and the latency of this many live reads per second")
 	served := flag.Bool("served", false, "serve the result instead of passing it to a sink")
 	url := flag.String("postgres", "", "with -reads, also measure as many queries by primary key on the database at this URL")
+	twenty := flag.Bool("twenty", false, "run twenty joins and groupings, and print the memory of their state")
 	flag.Parse()
-	if err := run(workload{*orders, *changes, stream.StateBackend(*backend)}, *profile, *served, *reads, *url); err != nil {
+	if err := run(workload{*orders, *changes, stream.StateBackend(*backend), *twenty}, *profile, *served, *reads, *url); err != nil {
 		fmt.Fprintln(os.Stderr, "tables:", err)
 		os.Exit(1)
 	}
@@ -41,6 +44,7 @@ func main() {
 type workload struct {
 	orders, changes int64
 	backend         stream.StateBackend
+	twenty          bool
 }
 
 func run(w workload, profile string, served bool, reads int, url string) error {
@@ -69,6 +73,9 @@ func run(w workload, profile string, served bool, reads int, url string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	if w.twenty {
+		return runTwenty(w, dir)
+	}
 	var mu sync.Mutex
 	result := map[string]revenue{}
 	record := func(c table.Change[string, revenue]) bool {
