@@ -1,8 +1,6 @@
 package table
 
 import (
-	"cmp"
-
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
@@ -36,5 +34,5 @@ func Filter[K comparable, V any](t Table[K, V], keep func(K, V) bool, opts ...st
 func transform(t *tables.Table, kind string, given bool, opts []stream.Option, result *tables.Type, f func(key, row, spare erased.Ref) erased.Ref) *tables.Table {
 	c := begin("", kind, opts, t.Input())
 	tables.Require(c, given)
-	return tables.Transform(c, t, cmp.Or(result, t.Type), f)
+	return tables.Transform(c, t, result, f)
 }

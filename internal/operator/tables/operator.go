@@ -29,6 +29,8 @@ type keyed struct {
 	logic logic
 	node  *graph.Node
 	count rowCount
+	// member is nil unless the operator shares its store; see sharing.go.
+	member *operator.Member
 	// owesRows is true until the operator has emitted all its rows after a restore, and deferring if it emits no
 	// results until then; see repeat.go.
 	owesRows, deferring bool
@@ -90,7 +92,7 @@ func (k *keyed) Open(c *stage.Context) error {
 	if c.Table.Rebuilds {
 		c.Restore = withoutState(*c.Restore)
 	}
-	if err := k.Keyed.Open(c); err != nil {
+	if err := k.openStore(c); err != nil {
 		return err
 	}
 	if err := k.count.restore(k); err != nil {
@@ -158,7 +160,7 @@ func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	if err != nil {
 		return stage.Part{}, k.Fail(err)
 	}
-	part, err := k.Keyed.Snapshot(b)
+	part, err := k.freezeStore(b)
 	part.Lists = lists
 	return part, err
 }

@@ -1,6 +1,8 @@
 package tables
 
 import (
+	"cmp"
+
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -16,7 +18,12 @@ type Table struct {
 	origin      *origin
 	// scattered is true if the changes of a key leave a subtask that need not own the key.
 	scattered bool
+	// mapped is nil unless the table is the result of Map. It is then the first table of the chain of such calls.
+	mapped *Table
 }
+
+// keySource returns the same table for all tables that have the same keys because only calls of Map connect them.
+func (t *Table) keySource() *Table { return cmp.Or(t.mapped, t) }
 
 // origin is the operator that sets row.Inserted for a table.
 type origin struct {

@@ -8,10 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
-// Transform adds the operator of table.Map or table.Filter, which has no state. f returns the new row, or nil
-// if there is none. It may write the row to *spare. A row that is set aside is deleted, so that its old result
-// does not stay.
+// Transform adds the operator of table.Map, or that of table.Filter if result is nil. It has no state. f returns the
+// new row, or nil if there is none. It may write the row to *spare. A row that is set aside is deleted, so that its old
+// result does not stay.
 func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spare erased.Ref) erased.Ref) *Table {
+	var mapped *Table
+	if result == nil {
+		result = in.Type
+	} else {
+		mapped = in.keySource()
+	}
 	if c.Parallelism != 0 {
 		c.Job.Failf(c.Site, "Parallelism does not apply to a %s, which keeps the changes of a key in order by running with its input", c.Kind)
 	}
@@ -40,5 +46,5 @@ func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spar
 			return o.Main.Err()
 		}
 	}}
-	return &Table{result, c.Add(), in.parallelism, in.origin, in.scattered}
+	return &Table{Type: result, rows: c.Add(), parallelism: in.parallelism, origin: in.origin, scattered: in.scattered, mapped: mapped}
 }
