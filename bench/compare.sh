@@ -57,7 +57,7 @@
 #
 # cores compares Weir on one core with Weir on more; see cores.sh.
 #
-# release compares the working tree with a release or another commit, in about 15 minutes; see release.sh.
+# release compares the working tree with a release or another commit, in about half an hour; see release.sh.
 #
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
@@ -210,6 +210,11 @@ compare_state() {
   done
 }
 
+# cpu_times prints the CPU times per record in two outputs of a job of bench/orders, as one word.
+cpu_times() { # BASELINE WEIR
+  awk -v b="$(anchor cpu <<< "$1")" -v w="$(anchor cpu <<< "$2")" 'BEGIN { if (b && w) printf "%.2f/%.2f", b, w; else printf "–" }'
+}
+
 # compare_sums describes the sums in two outputs of a job of bench/orders, and fails if they differ.
 compare_sums() { # JOB RECORDS KEYS BASELINE WEIR [BASELINE_NAME]
   local sum expected name=${6:-Flink}
@@ -245,7 +250,8 @@ orders_pair() { # JOB
   weir=$("$bin/orders" -job "$1" -records "$n" -keys "$k" -backend lsm -memory 256mb -limit "${limit}s") || true
   sums=$(compare_sums "$1" "$n" "$k" "$flink" "$weir") || status=1
   awk -v j="$1" -v n="$n" -v k="$k" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" -v s="$sums" \
-    'BEGIN { printf "| %s | %d | %d | %.3f | %.3f | %s | %d | %s |\n", j, n, k, f/1e6, w/1e6, f ? sprintf("%.1f×", w/f) : "–", rss, s }'
+    -v cpu="$(cpu_times "$flink" "$weir")" \
+    'BEGIN { printf "| %s | %d | %d | %.3f | %.3f | %s | %d | %s | %s |\n", j, n, k, f/1e6, w/1e6, f ? sprintf("%.1f×", w/f) : "–", rss, cpu, s }'
 }
 
 compare_budget() { # [SHARE ...]
@@ -273,7 +279,7 @@ compare_orders() { # [JOB ...]
   local job status=0
   [ $# -gt 0 ] || set -- index buffer sessions join totals pattern
   build orders
-  printf '| job | records | keys | Flink M/s | Weir M/s | ratio | Weir peak resident MB | sum |\n|---|---|---|---|---|---|---|---|\n'
+  printf '| job | records | keys | Flink M/s | Weir M/s | ratio | Weir peak resident MB | CPU µs/record | sum |\n|---|---|---|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-1}"); do
     for job; do orders_pair "$job"; done
   done

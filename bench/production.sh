@@ -9,6 +9,8 @@
 # and no checkpoints. The rates of the Kafka jobs cover the whole run, including the last commit, and the other rates
 # exclude its first third.
 #
+# The CPU time of Flink's jobs on orders also excludes the first third, in which Java compiles them. Weir's includes it.
+#
 # The limit is the ratio that an engine without any cost would have: the rate of Weir's generator of orders alone, which
 # runs after each pair, against the baseline's rate.
 
@@ -74,15 +76,15 @@ production_row() { # JOB
     weir=$(run_weir "$1" "$records" "$k")
     [[ $first != *sum=* ]] || sums=$(compare_sums "$1" "$n" "$k" "$baseline" "$first") || { echo "$1: $sums" >&2; return 1; }
     echo "$(anchor rate <<< "$baseline") $(anchor rate <<< "$weir") $(anchor rss <<< "$weir") $((middle - began)) $((SECONDS - middle))" \
-      "$(generator_rate "$1" "$k")"
+      "$(generator_rate "$1" "$k") $(cpu_times "$baseline" "$weir")"
   done > "$bin/pairs"
   awk '{ print $2 / $1, $0 }' "$bin/pairs" | LC_ALL=C sort -g | awk -v j="$1" -v k="$k" -v b="$name" -v s="$sums" '
     { pair[NR] = $0 }
     END {
       split(pair[int((NR + 1) / 2)], m)
       limit = m[7] ? sprintf("%.1f×", m[7] / m[2]) : "–"
-      printf "| %s | %d | %s | %.2f | %.2f | %.2f× | %.2f to %.2f | %s | %d | %d / %d | %s |\n",
-        j, k, b, m[2]/1e6, m[3]/1e6, m[1], pair[1], pair[NR], limit, m[4], m[5], m[6], s
+      printf "| %s | %d | %s | %.2f | %.2f | %.2f× | %.2f to %.2f | %s | %d | %d / %d | %s | %s |\n",
+        j, k, b, m[2]/1e6, m[3]/1e6, m[1], pair[1], pair[NR], limit, m[4], m[5], m[6], m[8], s
     }'
 }
 
@@ -90,7 +92,7 @@ compare_production() { # [JOB ...]
   local job
   [ $# -gt 0 ] || set -- totals reduce join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-read kafka-window
   build orders
-  printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | limit | Weir peak resident MB | seconds | sum |\n'
-  printf '|---|---|---|---|---|---|---|---|---|---|---|\n'
+  printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | limit | Weir peak resident MB | seconds | CPU µs/record | sum |\n'
+  printf '|---|---|---|---|---|---|---|---|---|---|---|---|\n'
   for job; do production_row "$job"; done
 }

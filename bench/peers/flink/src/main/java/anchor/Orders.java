@@ -25,7 +25,7 @@ import org.apache.flink.util.Collector;
 public class Orders {
   public static class Order { public String id, customer, note; public long ts, amount; public boolean payment; }
   static final AtomicLong SUM = new AtomicLong(), PROGRESS = new AtomicLong();
-  static volatile long first, steady;
+  static volatile long first, steady, steadyCpu;
   static String notes;
 
   public static void main(String[] a) throws Exception {
@@ -45,7 +45,7 @@ public class Orders {
     env.enableCheckpointing(5000);
     GeneratorFunction<Long, Order> generate = i -> {
       if (i == 0) first = System.nanoTime();
-      if (i == per / 3) steady = System.nanoTime();
+      if (i == per / 3) { steady = System.nanoTime(); steadyCpu = cpuTime(); }
       if ((i & 1023) == 0) PROGRESS.addAndGet(1024);
       long h = Bench.mix(~i);
       int at = (int) ((h >>> 20) % ((1 << 20) - 100));
@@ -59,15 +59,17 @@ public class Orders {
     DataStream<Order> s = env.fromSource(new DataGeneratorSource<>(generate, n, TypeInformation.of(Order.class)),
         WatermarkStrategy.<Order>forBoundedOutOfOrderness(Duration.ofMillis(100)).withTimestampAssigner((o, t) -> o.ts), "source");
     operator(job, s).map(v -> SUM.addAndGet(v)).returns(Types.LONG).sinkTo(new DiscardingSink<>());
-    String line = job + " " + backend + " keys=" + keys + " %s sum=%d rate=%.0f/s%n";
+    String line = job + " " + backend + " keys=" + keys + " %s sum=%d cpu=%.4fus/rec rate=%.0f/s%n";
     try {
       env.executeAsync(job).getJobExecutionResult().get(limit, java.util.concurrent.TimeUnit.SECONDS);
-      System.out.printf(line, "finished", SUM.get(), 2e9 * n / 3 / (System.nanoTime() - steady));
+      System.out.printf(line, "finished", SUM.get(), (cpuTime() - steadyCpu) / (2e3 * n / 3), 2e9 * n / 3 / (System.nanoTime() - steady));
     } catch (java.util.concurrent.TimeoutException e) {
-      System.out.printf(line, "unfinished", SUM.get(), 1e9 * PROGRESS.get() / (System.nanoTime() - first));
+      System.out.printf(line, "unfinished", SUM.get(), cpuTime() / (1e3 * PROGRESS.get()), 1e9 * PROGRESS.get() / (System.nanoTime() - first));
     }
     System.exit(0);
   }
+
+  static long cpuTime() { return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos(); }
 
   static DataStream<Long> operator(String job, DataStream<Order> s) {
     switch (job) {
