@@ -10,6 +10,9 @@
 // A comparison also times Weir's generator alone, after each query. That rate against Flink's is the limit of the
 // query's ratio.
 //
+// With -cost, the only line has the CPU time per event and the peak memory of the timed run of one query, and the sum
+// of the separate run. "bench/compare.sh release" reads that line.
+//
 // The queries have the same steps on both engines, except for q15, where each has the faster of two plans.
 package main
 
@@ -35,6 +38,7 @@ type flags struct {
 	events        int64
 	parallelism   int
 	compare, json bool
+	cost          bool
 	cpuProfile    string
 }
 
@@ -47,6 +51,7 @@ func main() {
 	flag.Int64Var(&f.events, "events", 0, "number of events (default: 10 or 40 million, depending on the query)")
 	flag.IntVar(&f.parallelism, "parallelism", 2, "number of subtasks of each operator")
 	flag.BoolVar(&f.compare, "compare", false, "run the queries on Flink too, and compare the results; needs Java 17 and Maven")
+	flag.BoolVar(&f.cost, "cost", false, "print only the CPU time, the peak memory and the sum of the results; needs a single query")
 	flag.BoolVar(&f.json, "json", false, "print one JSON object as the last line")
 	flag.StringVar(&f.cpuProfile, "cpuprofile", "", "write a CPU profile of Weir's timed run to this `file`; needs a single query")
 	flag.Parse()
@@ -84,6 +89,10 @@ func (f flags) validate(args []string) error {
 		return fmt.Errorf("-events is %d; use at least one event per subtask", f.events)
 	case f.cpuProfile != "" && len(f.queries) != 1:
 		return errors.New("-cpuprofile needs a single query; select it with -queries")
+	case f.cost && len(f.queries) != 1:
+		return errors.New("-cost needs a single query; select it with -queries")
+	case f.cost && (f.compare || f.json):
+		return errors.New("-cost prints its own line; omit -compare and -json")
 	}
 	return nil
 }
@@ -107,6 +116,9 @@ type report struct {
 }
 
 func run(ctx context.Context, f flags, out io.Writer) error {
+	if f.cost {
+		return measureCost(ctx, f, out)
+	}
 	r := report{Queries: map[string]result{}}
 	var logRatios float64
 	var differ []string
@@ -138,13 +150,36 @@ func run(ctx context.Context, f flags, out io.Writer) error {
 	return nil
 }
 
-// measure runs one query and prints its line.
-func measure(ctx context.Context, f flags, q query, out io.Writer) (result, error) {
+func (f flags) workload(q query) workload {
 	w := workload{query: q, events: q.events, parallelism: f.parallelism}
 	if f.events > 0 {
 		w.events = f.events
 	}
 	w.events -= w.events % int64(f.parallelism) // Flink's source needs equal shares.
+	return w
+}
+
+// measureCost prints the line of -cost.
+func measureCost(ctx context.Context, f flags, out io.Writer) error {
+	w := f.workload(f.queries[0])
+	before := process.CPUTime()
+	if _, err := w.rate(ctx, f.cpuProfile); err != nil {
+		return err
+	}
+	cpu := process.CPUTime() - before
+	peak := process.PeakMemory()
+	d, err := w.digest(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(out, "%s finished sum=%d cpu=%dns rss=%dMB written=%dMB\n",
+		w.query, d.sum, cpu.Nanoseconds()/w.events, peak>>20, process.Written()>>20)
+	return err
+}
+
+// measure runs one query and prints its line.
+func measure(ctx context.Context, f flags, q query, out io.Writer) (result, error) {
+	w := f.workload(q)
 	rate, err := w.rate(ctx, f.cpuProfile)
 	if err != nil {
 		return result{}, err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -43,6 +44,16 @@ func TestTheLastLineIsJSON(t *testing.T) {
 	}
 	if q := r.Queries["q11"]; len(r.Queries) != 2 || q.Weir <= 0 || q.Events != 1000 || q.Equal != nil {
 		t.Errorf("the report is %+v", r)
+	}
+}
+
+func TestTheCostIsOneLine(t *testing.T) {
+	var out strings.Builder
+	if err := run(t.Context(), flags{queries: queries()[:1], events: 1000, parallelism: 2, cost: true}, &out); err != nil {
+		t.Fatal(err)
+	}
+	if !regexp.MustCompile(`^q0 finished sum=[1-9]\d* cpu=\d+ns rss=\d+MB written=\d+MB\n$`).MatchString(out.String()) {
+		t.Errorf("the output is %q", out.String())
 	}
 }
 

@@ -19,6 +19,8 @@
 //     and thus its peak memory, depends on how far the two sources drift apart.
 //   - ahead: The join, with payments that are ahead of the orders by the event time of -lead.
 //   - catch-up: The same, but the lead ends early in the run. Its rate is that after the state has shrunk.
+//   - balances: Keeps a sum for each customer. With -keys 1000000 and -checkpoint-interval 1s, nearly all keys change
+//     between two checkpoints. The values are small, so a delta would be larger than all state.
 //   - generator: Discards the orders. No engine can run another job faster than this one.
 //
 // The comparisons fail unless both engines finish with the same sum of all results. Only the sums of pattern may

@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// jobs must compute the same as those of bench/peers/flink/src/main/java/anchor/Orders.java, which lacks the last four.
+// jobs must compute the same as those of bench/peers/flink/src/main/java/anchor/Orders.java, which lacks the last five.
 var jobs = []string{
 	"index", "buffer", "sessions", "join", "totals", "reduce", "pattern", "ahead", "catch-up", "totals-context",
-	"generator",
+	"balances", "generator",
 }
 
 // paymentsLead reports whether the payments of a job are ahead of its orders in event time.
@@ -85,6 +85,23 @@ func (x *index) Process(ctx *stream.Ctx[string, int64], o order) error {
 	return x.byID.Put(o.ID, o)
 }
 
+// balance keeps the sum of a customer's amounts, and emits 1 whenever that reaches a multiple of balanceStep.
+type balance struct{ sum state.Value[int64] }
+
+// balanceStep exceeds every amount, so the number of results does not depend on the order of arrival.
+const balanceStep = 4096
+
+func (b *balance) Process(ctx *stream.Ctx[string, int64], o order) error {
+	sum, err := b.sum.Get()
+	if err != nil {
+		return err
+	}
+	if sum%balanceStep+o.Amount >= balanceStep {
+		ctx.Emit(1)
+	}
+	return b.sum.Set(sum + o.Amount)
+}
+
 // operator applies one of jobs to s.
 func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	id := func(o order) string { return o.ID }
@@ -126,6 +143,10 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 		p := pattern.Begin("small", func(o order) bool { return o.Amount < 256 }).Times(3).Consecutive().
 			Next("large", func(o order) bool { return o.Amount >= 512 }).Within(time.Minute)
 		return stream.Match(stream.KeyBy(s, customer), "op", p, func(string, pattern.Match[order]) int64 { return 1 })
+	case "balances":
+		return stream.Process(stream.KeyBy(s, customer), "op", func(r *state.Registry) *balance {
+			return &balance{state.ValueIn[int64](r, "sum")}
+		})
 	case "index":
 		return stream.Process(stream.KeyBy(s, customer), "op", func(r *state.Registry) *index {
 			return &index{state.MapIn[string, order](r, "orders")}
