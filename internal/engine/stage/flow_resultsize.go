@@ -1,7 +1,6 @@
 package stage
 
 import (
-	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -14,8 +13,8 @@ const (
 	measureEvery = 16
 )
 
-// ResultSize measures the memory that the results of an operator refer to, while the operator collects them. It counts
-// what recordSize estimates, but for each result, because a sample would miss a sudden large one.
+// ResultSize measures the memory that the results of an operator refer to, while the operator collects them. Unlike
+// recordSize, it measures each result, because a sample would miss a sudden large one.
 type ResultSize struct {
 	recordSize uintptr
 	parts      []sizedPart
@@ -27,55 +26,13 @@ type ResultSize struct {
 	largest int
 }
 
-// sizedPart is a string, slice, map or pointer at an offset in a value.
-type sizedPart struct {
-	offset uintptr
-	kind   reflect.Kind
-	// unit is the size of an element, an entry or a target, and inner has its parts.
-	unit  int
-	inner []sizedPart
-	// isFlat is true for a string, and for a slice without inner parts.
-	isFlat bool
-}
-
 // NewResultSize returns the size of no results.
 func NewResultSize(records *erased.Type) ResultSize {
-	s := ResultSize{recordSize: records.Size, step: 1}
-	if t := records.Reflect; t.Kind() == reflect.Pointer {
-		inner := sizedParts(t.Elem(), 0, sampleDepth, true)
-		s.parts = []sizedPart{{kind: reflect.Pointer, unit: int(t.Elem().Size()), inner: inner}}
-	} else {
-		s.parts = sizedParts(t, 0, sampleDepth, false)
-	}
+	s := ResultSize{recordSize: records.Size, parts: partsOfRecord(records.Reflect), step: 1}
 	if len(s.parts) == 0 {
 		s.step = batchMax
 	}
 	return s
-}
-
-// sizedParts returns the parts of a type that referencedBytes would count.
-func sizedParts(t reflect.Type, offset uintptr, depth int, indirect bool) (parts []sizedPart) {
-	part := sizedPart{offset: offset, kind: t.Kind(), unit: 1}
-	switch {
-	case depth == 0:
-	case part.kind == reflect.String:
-		part.isFlat = true
-		parts = append(parts, part)
-	case part.kind == reflect.Slice:
-		part.unit, part.inner = int(t.Elem().Size()), sizedParts(t.Elem(), 0, depth-1, indirect)
-		part.isFlat = len(part.inner) == 0
-		parts = append(parts, part)
-	case part.kind == reflect.Map:
-		part.unit = int(t.Key().Size()+t.Elem().Size()) + mapEntryBytes
-		parts = append(parts, part)
-	case part.kind == reflect.Struct:
-		for f := range t.Fields() {
-			if f.IsExported() || !indirect {
-				parts = append(parts, sizedParts(f.Type, offset+f.Offset, depth-1, indirect)...)
-			}
-		}
-	}
-	return parts
 }
 
 // Due returns the number of results at which the operator must call IsLarge.
@@ -88,7 +45,7 @@ func (s *ResultSize) IsLarge(results erased.Slice) bool {
 		return false
 	}
 	n := results.Len - s.measured
-	added := s.measure(s.parts, unsafe.Add(results.RawFirst(), uintptr(s.measured)*s.recordSize), n)
+	added := s.measure(unsafe.Add(results.RawFirst(), uintptr(s.measured)*s.recordSize), n)
 	s.measured = results.Len
 	s.bytes += added
 	s.step = measureEvery
@@ -101,26 +58,26 @@ func (s *ResultSize) IsLarge(results erased.Slice) bool {
 
 // Reset follows the passing on of the results.
 func (s *ResultSize) Reset() {
-	if s.largest > 0 {
+	if len(s.seen) > 0 {
 		clear(s.seen)
 	}
 	s.measured, s.bytes = 0, 0
 	s.newest, s.largest = 0, 0
 }
 
-// measure returns the memory of the parts of n records, or of one value of another type, from an address on.
-func (s *ResultSize) measure(parts []sizedPart, first unsafe.Pointer, n int) (total int) {
-	for i := range parts {
-		part := &parts[i]
-		field := unsafe.Add(first, part.offset)
+// measure returns the memory of the parts of n records from an address on.
+func (s *ResultSize) measure(first unsafe.Pointer, n int) (total int) {
+	for i := range s.parts {
+		part := &s.parts[i]
 		if part.isFlat {
-			if sum, bound := sumLengths(field, s.recordSize, n); bound*part.unit < largeValue {
+			if sum, bound := sumLengths(unsafe.Add(first, part.offset), s.recordSize, n); bound*part.unit < largeValue {
 				total += sum * part.unit
 				continue
 			}
 		}
 		for record := range uintptr(n) {
-			total += s.measurePart(part, unsafe.Add(field, record*s.recordSize))
+			_, counted := part.measure(unsafe.Add(first, record*s.recordSize), s.countOnce)
+			total += counted
 		}
 	}
 	return total
@@ -129,34 +86,17 @@ func (s *ResultSize) measure(parts []sizedPart, first unsafe.Pointer, n int) (to
 // sumLengths adds up the lengths of n strings or slices, which are stride bytes apart. No length exceeds bound.
 func sumLengths(first unsafe.Pointer, stride uintptr, n int) (sum, bound int) {
 	for offset, end := uintptr(0), uintptr(n)*stride; offset < end; offset += stride {
-		length := len(*(*string)(unsafe.Add(first, offset))) // A slice begins like a string.
+		length := lengthAt(unsafe.Add(first, offset))
 		sum += length
 		bound |= length
 	}
 	return sum, bound
 }
 
-func (s *ResultSize) measurePart(part *sizedPart, at unsafe.Pointer) int {
-	target, n := *(*unsafe.Pointer)(at), 1
-	switch part.kind {
-	case reflect.Map:
-		n = erased.RawMapLen(at)
-	case reflect.Slice, reflect.String:
-		n = len(*(*string)(at))
-	}
-	if target == nil || n == 0 {
-		return 0
-	}
-	bytes := n * (part.unit + s.measure(part.inner, target, 1)) // The first element stands for all.
-	if bytes < largeValue {
-		return bytes
-	}
-	return s.countOnce(uintptr(target), bytes)
-}
-
-// countOnce returns the size of a large value, or 0 if an earlier result has it too. The results keep their values
-// alive, so no other value can have the same address.
-func (s *ResultSize) countOnce(address uintptr, bytes int) int {
+// countOnce is a largeCounter that counts nothing of a value that an earlier result has too. The results keep their
+// values alive, so no other value can have the same address.
+func (s *ResultSize) countOnce(id valueID, _, bytes int) int {
+	address := uintptr(id.pointer)
 	if address == s.newest {
 		return 0
 	}

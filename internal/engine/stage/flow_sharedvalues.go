@@ -1,27 +1,10 @@
 package stage
 
-import (
-	"maps"
-	"reflect"
-)
+import "maps"
 
-const (
-	// largeValue is the size from which it matters whether records share a string, slice or map. Smaller values leave
-	// room for full batches: 32 MB hold 8,000 of them.
-	largeValue = 4 << 10
-	// comparedRecords is how many records of a batch are searched for the large values of a sample. If the records
-	// refer to one of ten tables at random, each table appears about six times.
-	comparedRecords = 64
-)
-
-// valueID identifies the memory of a string, slice or map.
-type valueID struct {
-	// pointer is only compared. It keeps the value alive, because a new value could otherwise get the same address.
-	pointer any
-	length  int
-}
-
-func idOfValue(v reflect.Value) valueID { return valueID{v.UnsafePointer(), v.Len()} }
+// comparedRecords is how many records of a batch are searched for the large values of a sample. If the records refer to
+// one of ten tables at random, each table appears about six times.
+const comparedRecords = 64
 
 // sharedValues divides the memory of large values among the records that refer to them.
 type sharedValues struct {
@@ -31,10 +14,10 @@ type sharedValues struct {
 
 // measure returns the memory of record i. A large value that ten records of the batch share counts a tenth. It does
 // not count if the previous sample had it too, because a longer queue then takes no more memory for it.
-func (s *sharedValues) measure(b *Rows, i int) float64 {
+func (s *sharedValues) measure(parts []sizedPart, b *Rows, i int) int {
 	s.references, s.earlier = s.earlier, s.references
 	defer clear(s.earlier)
-	bytes := measureRecord(b, i, s.count)
+	bytes := measureRecord(parts, b, i, s.count)
 	// The record has no large value, so the other records need no search.
 	if len(s.references) == 0 {
 		return bytes
@@ -42,10 +25,10 @@ func (s *sharedValues) measure(b *Rows, i int) float64 {
 	first := max(i-comparedRecords/2, 0)
 	for other := first; other < min(first+comparedRecords, b.Len()); other++ {
 		if other != i {
-			measureRecord(b, other, s.count)
+			measureRecord(parts, b, other, s.count)
 		}
 	}
-	bytes = measureRecord(b, i, s.divide)
+	bytes = measureRecord(parts, b, i, s.divide)
 	// Values that are not shared must not stay alive. But a lone record can only be compared with the next sample.
 	if b.Len() > 1 {
 		maps.DeleteFunc(s.references, func(id valueID, n int) bool { return n == 1 && s.earlier[id] == 0 })
@@ -53,18 +36,24 @@ func (s *sharedValues) measure(b *Rows, i int) float64 {
 	return bytes
 }
 
-func (s *sharedValues) count(v reflect.Value) (share float64) {
+func measureRecord(parts []sizedPart, b *Rows, i int, countLarge largeCounter) int {
+	_, counted := measureParts(parts, b.Val(i).Raw(b.Layout.Records.Reflect), countLarge)
+	return counted
+}
+
+// count is a largeCounter that notes the reference.
+func (s *sharedValues) count(id valueID, _, counted int) int {
 	if s.references == nil {
 		s.references = map[valueID]int{}
 	}
-	s.references[idOfValue(v)]++
-	return 1
+	s.references[id]++
+	return counted
 }
 
-func (s *sharedValues) divide(v reflect.Value) (share float64) {
-	id := idOfValue(v)
+// divide is a largeCounter that follows the calls of count.
+func (s *sharedValues) divide(id valueID, all, counted int) int {
 	if s.earlier[id] > 0 {
 		return 0
 	}
-	return 1 / float64(max(s.references[id], 1))
+	return min(counted, all/max(s.references[id], 1))
 }
