@@ -58,12 +58,24 @@ func (a *arena) aligned(n int) unsafe.Pointer {
 	return unsafe.Add(a.block, a.low-n)
 }
 
+// cloneWhole is clone for the encoding of a whole value. Few of those would fit into a block, and leave much of it unused.
+func (a *arena) cloneWhole(b []byte) *byte {
+	if len(b) > maxBlock/4 {
+		return cloneAlone(b)
+	}
+	return a.clone(b)
+}
+
+func cloneAlone(b []byte) *byte {
+	own := make([]byte, len(b))
+	copy(own, b)
+	return &own[0]
+}
+
 // clone returns the address of a copy of b, which is not empty.
 func (a *arena) clone(b []byte) *byte {
 	if len(b) > maxShared {
-		own := make([]byte, len(b))
-		copy(own, b)
-		return &own[0]
+		return cloneAlone(b)
 	}
 	a.reserve(len(b))
 	a.high -= len(b)

@@ -20,6 +20,8 @@ const declined = -1
 type reader struct {
 	src []byte
 	arena
+	// copied is nil, or a copy of src that belongs to the value, so that its strings can be parts of the copy.
+	copied unsafe.Pointer
 	// parts is the result of Plan.PartBytes so far.
 	parts int
 	// unpacker is set by Packed.AppendAvro.
@@ -38,7 +40,7 @@ func long(src []byte, i int) (int64, int) {
 		}
 		u |= uint64(b&0x7f) << (shift & 63)
 		if b < 0x80 {
-			return int64(u>>1) ^ -int64(u&1), i
+			return unzigzag(u), i
 		}
 	}
 	return 0, declined
@@ -64,6 +66,17 @@ func shortCount(src []byte, i int) int {
 	return 0
 }
 
+// stringLength is count for the bytes of a string. Lengths of one and of two bytes take the same branches.
+func stringLength(src []byte, i int) (n, end int) {
+	if i+1 < len(src) && src[i]&src[i+1] < 0x80 {
+		v, _, end := shortLong(uint64(src[i])|uint64(src[i+1])<<8, i)
+		if uint64(v) <= uint64(len(src)-end) {
+			return int(v), end
+		}
+	}
+	return count(src, i, 1)
+}
+
 // endOfList reads the end of a list or a map whose first block had n items.
 func endOfList(src []byte, i, n int) int {
 	switch {
@@ -87,18 +100,24 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 		var n int
 		switch s.op { // The common steps avoid a jump table; see program.write.
 		case opInt64:
-			*(*int64)(at), i = long(src, i)
+			if w := wordAt(src, i); w&moreBits != moreBits {
+				u, size := firstOfWord(w)
+				*(*int64)(at) = unzigzag(u)
+				i += size
+			} else {
+				*(*int64)(at), i = long(src, i)
+			}
 			continue
 		case opString:
-			if n = shortCount(src, i); n > 0 {
-				i++
+			if n, i = stringLength(src, i); n == 0 {
+				continue
+			}
+			if r.copied != nil {
+				*(*string)(at) = unsafe.String((*byte)(unsafe.Add(r.copied, i)), n)
 			} else {
-				n, i = count(src, i, 1)
-			}
-			if n > 0 {
 				*(*string)(at) = unsafe.String(r.clone(src[i:i+n]), n)
-				i += n
 			}
+			i += n
 			continue
 		case opBool:
 			if i >= len(src) || src[i] > 1 {
@@ -201,7 +220,7 @@ func (r *reader) readLongs(i int, at *[]int64) int {
 	*at = list
 	for ; len(list) >= 4 && i+8 <= len(src); list = list[4:] {
 		w := binary.LittleEndian.Uint64(src[i:])
-		if w&(w>>8)&0x8080808080808080 != 0 {
+		if w&(w>>8)&moreBits != 0 {
 			break // A number has more than two bytes.
 		}
 		list[0], w, i = shortLong(w, i)
@@ -224,7 +243,7 @@ func (r *reader) readLongs(i int, at *[]int64) int {
 func shortLong(w uint64, i int) (v int64, rest uint64, end int) {
 	more := w >> 7 & 1
 	u := w&0x7f | w>>1&0x3f80&-more
-	return int64(u>>1) ^ -int64(u&1), w >> 8 >> (w >> 4 & 8), i + 1 + int(more)
+	return unzigzag(u), w >> 8 >> (w >> 4 & 8), i + 1 + int(more)
 }
 
 func (r *reader) readList(s *step, i int, at unsafe.Pointer, depth int) int {

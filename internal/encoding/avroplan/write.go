@@ -15,7 +15,7 @@ import (
 )
 
 func appendLong(dst []byte, v int64) []byte {
-	u := uint64(v<<1 ^ v>>63)
+	u := zigzag(v)
 	for u >= 1<<14 {
 		dst = append(dst, byte(u)|0x80, byte(u>>7)|0x80)
 		u >>= 14
@@ -39,11 +39,20 @@ func (p *program) write(dst []byte, base unsafe.Pointer, depth int) (_ []byte, o
 		// mispredict every indirect jump whose target changes.
 		switch s.op {
 		case opInt64:
-			dst = appendLong(dst, *(*int64)(at))
+			if u := zigzag(*(*int64)(at)); fitsWord(dst, u) {
+				dst = appendWord(dst, u)
+			} else {
+				dst = appendLong(dst, *(*int64)(at))
+			}
 			continue
 		case opString:
 			v := *(*string)(at)
-			dst = append(appendLong(dst, int64(len(v))), v...)
+			if u := uint64(len(v)) << 1; u < 1<<14 {
+				dst = appendShort(dst, u)
+			} else {
+				dst = appendLong(dst, int64(len(v)))
+			}
+			dst = append(dst, v...)
 			continue
 		case opBool:
 			dst = append(dst, *(*byte)(at))
@@ -97,11 +106,8 @@ func appendLongs(dst []byte, list []int64) []byte {
 		dst = appendLong(dst, int64(len(list)))
 	}
 	for _, v := range list {
-		// Numbers of one and of two bytes take the same branch, because they often alternate. The
-		// next append overwrites a second byte that is not needed.
-		if u, n := uint64(v<<1^v>>63), len(dst); u < 1<<14 {
-			more := (u + 1<<14 - 1<<7) >> 14
-			dst = append(dst, byte(u&0x7f|more<<7), byte(u>>7))[:n+1+int(more)]
+		if u := zigzag(v); u < 1<<14 {
+			dst = appendShort(dst, u)
 		} else {
 			dst = appendLong(dst, v)
 		}
