@@ -74,6 +74,11 @@ func (l *Layout) View(b []byte) erased.Ref {
 	return erased.FromRaw(l.typ, unsafe.Pointer(unsafe.SliceData(b)))
 }
 
+// Memory is the inverse of View. If the layout is plain, the result is the encoded form of *v.
+func (l *Layout) Memory(v erased.Ref) []byte {
+	return unsafe.Slice((*byte)(v.Raw(l.typ)), l.typ.Size())
+}
+
 // Append appends the encoded form of *v.
 func (l *Layout) Append(dst []byte, v erased.Ref) []byte { return l.AppendRaw(dst, v.Raw(l.typ)) }
 

@@ -109,13 +109,24 @@ func (c *Context) callOrDivert(f func() error, divert func(BadRecord) error) err
 // TryStored is Try for a record that need not be in the current batch.
 func (c *Context) TryStored(s Stored, f func() error) error { return c.TryGroup(s, f, c.Divert) }
 
+// TryPair is TryStored with the fields of a Stored as arguments. The compiler keeps those in registers, whereas the
+// processor stalls when it copies a struct that has just been filled.
+func (c *Context) TryPair(value, partner any, eventTime int64, f func() error) error {
+	return c.tryStored(value, partner, eventTime, f, c.Divert)
+}
+
 // TryGroup is TryStored for a function of several records. divert must call Divert for each of them.
 func (c *Context) TryGroup(s Stored, f func() error, divert func(BadRecord) error) error {
-	outer := c.Current.Stored
-	c.Current.Stored = s
+	return c.tryStored(s.Value, s.Partner, s.EventTime, f, divert)
+}
+
+func (c *Context) tryStored(value, partner any, eventTime int64, f func() error, divert func(BadRecord) error) error {
+	s := &c.Current.Stored
+	outerValue, outerPartner, outerTime := s.Value, s.Partner, s.EventTime
+	s.Value, s.Partner, s.EventTime = value, partner, eventTime
 	err := c.try(f, divert)
 	if err == nil {
-		c.Current.Stored = outer
+		s.Value, s.Partner, s.EventTime = outerValue, outerPartner, outerTime
 	}
 	return err
 }

@@ -29,8 +29,8 @@ type emitFunc func(a, b erased.Ref, own int, ts, at int64) error
 //
 //go:noinline
 func Inner[A, B, Out any](join func(A, B) Out) Function {
-	return newFunction(join != nil, [2]bool{}, func() func(*A, *B) Out {
-		return func(a *A, b *B) Out { return join(*a, *b) }
+	return newFunction(join != nil, [2]bool{}, func(out *stage.Out[Out]) func(*A, *B, int64) {
+		return func(a *A, b *B, at int64) { out.Emit(join(*a, *b), at) }
 	})
 }
 
@@ -38,9 +38,9 @@ func Inner[A, B, Out any](join func(A, B) Out) Function {
 //
 //go:noinline
 func Left[A, B, Out any](join func(A, *B) Out) Function {
-	return newFunction(join != nil, [2]bool{true, false}, func() func(*A, *B) Out {
+	return newFunction(join != nil, [2]bool{true, false}, func(out *stage.Out[Out]) func(*A, *B, int64) {
 		var second copies[B]
-		return func(a *A, b *B) Out { return join(*a, second.of(b)) }
+		return func(a *A, b *B, at int64) { out.Emit(join(*a, second.of(b)), at) }
 	})
 }
 
@@ -48,9 +48,9 @@ func Left[A, B, Out any](join func(A, *B) Out) Function {
 //
 //go:noinline
 func Right[A, B, Out any](join func(*A, B) Out) Function {
-	return newFunction(join != nil, [2]bool{false, true}, func() func(*A, *B) Out {
+	return newFunction(join != nil, [2]bool{false, true}, func(out *stage.Out[Out]) func(*A, *B, int64) {
 		var first copies[A]
-		return func(a *A, b *B) Out { return join(first.of(a), *b) }
+		return func(a *A, b *B, at int64) { out.Emit(join(first.of(a), *b), at) }
 	})
 }
 
@@ -58,24 +58,27 @@ func Right[A, B, Out any](join func(*A, B) Out) Function {
 //
 //go:noinline
 func Full[A, B, Out any](join func(*A, *B) Out) Function {
-	return newFunction(join != nil, [2]bool{true, true}, func() func(*A, *B) Out {
+	return newFunction(join != nil, [2]bool{true, true}, func(out *stage.Out[Out]) func(*A, *B, int64) {
 		var first copies[A]
 		var second copies[B]
-		return func(a *A, b *B) Out { return join(first.of(a), second.of(b)) }
+		return func(a *A, b *B, at int64) { out.Emit(join(first.of(a), second.of(b)), at) }
 	})
 }
 
+// newFunction takes the constructor of a function that joins a pair and emits the result with an event time. Returning
+// the result would copy it once more.
+//
 //go:noinline
-func newFunction[A, B, Out any](given bool, outer [2]bool, newJoin func() func(*A, *B) Out) Function {
+func newFunction[A, B, Out any](given bool, outer [2]bool, newJoin func(*stage.Out[Out]) func(*A, *B, int64)) Function {
 	return Function{given, outer, [2]declare.Storable{declare.StorableOf[A](), declare.StorableOf[B]()}, erased.Of[Out](), func(o *operator.Keyed) emitFunc {
-		join, out := newJoin(), stage.OutOf[Out](o.Main)
+		join := newJoin(stage.OutOf[Out](o.Main))
 		return func(a, b erased.Ref, own int, ts, at int64) error {
-			of := stage.Stored{Value: erased.As[A](a), Partner: erased.As[B](b), EventTime: ts}
+			var value, partner any = erased.As[A](a), erased.As[B](b)
 			if own == 1 {
-				of.Value, of.Partner = of.Partner, of.Value
+				value, partner = partner, value
 			}
-			return o.Context.TryStored(of, func() error {
-				out.Emit(join(erased.As[A](a), erased.As[B](b)), at)
+			return o.Context.TryPair(value, partner, ts, func() error {
+				join(erased.As[A](a), erased.As[B](b), at)
 				return nil
 			})
 		}

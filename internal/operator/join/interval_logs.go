@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// One in crowdedSample records that are added to a full chain moves its bucket to the store. That bounds the
-	// work of a move, and the size of a key's value while a snapshot encodes it.
+	// One in crowdedSample records that are added to a full chain moves its bucket to the store, if the chain has
+	// crowdedChain records. That bounds the work of a search or a move, and the size of a key's value while a snapshot
+	// encodes it.
 	crowdedSample = 4096
+	crowdedChain  = crowdedSample / 2
 	// maxBuckets keeps the size of the index within 32 bits.
 	maxBuckets = 1 << 30
 	// The partners of a record are prefetched prefetchLead records ahead.
@@ -30,8 +32,9 @@ const (
 //
 // The records of a key are either all in the logs or all in the store. The store has the restored keys that have not
 // gone to files (interval_restore.go), those that would keep an expired part of a log alive, and those of a bucket with
-// a full chain, because its trees suit keys with many records. No search follows a full chain. A key leaves the store
-// when all its records have expired.
+// a full chain that is searched twice or is very long, because its trees suit keys with many records on both inputs. The
+// first search costs less than a move, and is the only one if each key has one record on the other input. A key leaves
+// the store when all its records have expired.
 type intervalLogs struct {
 	logs  [2]log
 	index index
@@ -41,8 +44,9 @@ type intervalLogs struct {
 	watermark int64
 	snapshot  uint32
 
-	// crowding counts the records that were added to a full chain. crowded holds the hashes of the sampled ones.
-	crowding uint
+	// crowding counts the records that were added to a full chain since the last sample. crowded holds the hashes whose
+	// buckets must move.
+	crowding int64
 	crowded  []uint32
 
 	// While prepared is true, buckets and stored have an element for each record of the batch. forStore holds the stored records.
@@ -53,6 +57,8 @@ type intervalLogs struct {
 
 	key   []byte
 	found []located
+	// walks holds the chains that prefetchChains is following.
+	walks []chainWalk
 	// blocks holds the records in found that were read from files.
 	blocks []byte
 	keys   operator.KeyList
@@ -130,6 +136,7 @@ func (o *intervalOp) receiveWithLogs(input int, rows *stage.Rows) error {
 	o.Count(rows, rows.Times)
 	o.divide(rows)
 	stored, next := &l.forStore, 0
+	l.prefetchChains(input, rows.Hashes)
 	if err := o.BeginKeys(stored.Keys, stored.Hashes, stored.Times); err != nil {
 		return err
 	}
@@ -177,14 +184,6 @@ func (o *intervalOp) failRecord(err error) error {
 	return o.FailKey(err)
 }
 
-// prefetch starts to load the newest record of a chain if the chain may have a hash.
-func (l *log) prefetch(k link, hash uint32) {
-	const bytes = 192
-	if l.leadsTo(k, hash) {
-		memory.Prefetch([]uintptr{uintptr(unsafe.Pointer(l.at(k.position())))}, bytes)
-	}
-}
-
 // tidyLogs frees what has expired, moves what the logs must not keep, and makes room in the index for more records.
 func (o *intervalOp) tidyLogs(more int) (err error) {
 	l, arena := o.logs, o.Cursor.Arena
@@ -221,11 +220,21 @@ func (o *intervalOp) growIndex(records int) {
 			o.Cursor.Arena.Fail(err)
 		}
 		for i := range l.logs {
-			l.found = l.logs[i].chain(l.found[:0], old[i])
-			for _, r := range l.found {
-				l.logs[i].push(&l.index.of(r.Hash)[i], r)
-			}
+			l.relink(i, old[i])
 		}
+	}
+}
+
+// relink adds the records of a chain of an input to the index, whose buckets for them must have no chain of that input.
+func (l *intervalLogs) relink(input int, k link) {
+	log := &l.logs[input]
+	if log.hasOneHash(k) { // The chain stays whole, which saves a cache miss for each further record.
+		l.index.of(log.at(k.position()).Hash)[input] = k
+		return
+	}
+	l.found = log.chain(l.found[:0], k)
+	for _, r := range l.found {
+		log.push(&l.index.of(r.Hash)[input], r)
 	}
 }
 
@@ -261,7 +270,7 @@ func (o *intervalOp) shrinkIndexAfterPeak() {
 }
 
 // findBuckets finds the bucket of each record of a batch. It empties the buckets in which the batch would
-// search a full chain. Those chains do not grow during the batch.
+// search a full chain for the second time. Those chains do not grow during the batch.
 func (o *intervalOp) findBuckets(input int, rows *stage.Rows) error {
 	l, n := o.logs, rows.Len()
 	l.buckets, l.stored = slices.Grow(l.buckets[:0], n)[:n], slices.Grow(l.stored[:0], n)[:n]
@@ -270,10 +279,14 @@ func (o *intervalOp) findBuckets(input int, rows *stage.Rows) error {
 	}
 	memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(l.buckets))), n), 1)
 	for i, b := range l.buckets {
-		if searched := b[1-input]; searched.count() == maxCount && l.logs[1-input].leadsTo(searched, rows.Hashes[i]) {
-			if err := o.moveBucket(rows.Hashes[i]); err != nil {
-				return err
-			}
+		searched := b[1-input]
+		if !searched.isFull() || !l.logs[1-input].leadsTo(searched, rows.Hashes[i]) {
+			continue
+		}
+		if searched.count() != searchedCount {
+			b[1-input] = searched.withCount(searchedCount)
+		} else if err := o.moveBucket(rows.Hashes[i]); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -318,9 +331,11 @@ func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 	}
 	added := l.logs[input].add(size, hash, ts, l.key, encoded)
 	l.logs[input].push(&b[input], added)
-	if b[input].count() == maxCount {
-		l.crowding++
-		if l.crowding%crowdedSample == 0 {
+	// The CPU could not predict a branch on whether the chain is full.
+	l.crowding += flag(b[input].isFull())
+	if l.crowding == crowdedSample {
+		l.crowding = 0
+		if l.logs[input].hasAtLeast(b[input], crowdedChain) {
 			l.crowded = append(l.crowded, hash)
 		}
 	}
@@ -331,7 +346,10 @@ func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 			return err
 		}
 	}
-	for _, r := range l.found {
+	for j, r := range l.found {
+		if ahead := j + prefetchLead; ahead < len(l.found) {
+			prefetchRecord(l.found[ahead].Record)
+		}
 		partner, err := other.line.GetOutside(uint64(r.at), r.Value())
 		if err == nil && !own.line.Immutable {
 			v, err = own.line.GetOutside(uint64(added.at), added.Value())

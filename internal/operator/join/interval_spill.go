@@ -168,7 +168,7 @@ func (l *intervalLogs) findSpilled(log *log, hash uint32, from, to int64) error 
 		}
 	}
 	if len(l.found) > max(inMemory, 1) {
-		slices.SortFunc(l.found, func(a, b located) int { return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.at, b.at)) })
+		sortByTime(l.found)
 	}
 	return nil
 }

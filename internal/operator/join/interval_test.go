@@ -162,7 +162,8 @@ func (c countingCodec) Decode(src []byte) (rec, error) {
 	return c.Codec.Decode(src)
 }
 
-func TestOnlyPartnersAreDecodedAndOnlyOnce(t *testing.T) {
+// The second search moves the key from the log to the store.
+func TestOnlyPartnersAreDecodedAndOnlyOnceInEachPlace(t *testing.T) {
 	var encoded, decoded int
 	h := start(t, interval("inner", 0, 0, stream.RecordCodec[rec](countingCodec{codec.JSON[rec](), &encoded, &decoded})))
 	for i := range int64(200) {
@@ -172,8 +173,8 @@ func TestOnlyPartnersAreDecodedAndOnlyOnce(t *testing.T) {
 	h.Watermark(at(100))
 	h.PushSecond(r("d", 150))
 	expect(t, h, "a150+b150 @150", "a150+c150 @150", "a150+d150 @150")
-	if encoded != 203 || decoded != 1 {
-		t.Errorf("%d records were encoded and %d decoded, want 203 and 1", encoded, decoded)
+	if encoded != 203 || decoded != 2 {
+		t.Errorf("%d records were encoded and %d decoded, want 203 and 2", encoded, decoded)
 	}
 	expectError(t, h.Try(func() { h.Push(rec{7, "bad", 200}) }), `operator "join"`, "key 7", "the codec refuses it")
 }

@@ -57,7 +57,7 @@ func (r *Records) Add(time, note int64, v erased.Ref) error {
 	return r.AddEncoded(time, note, b)
 }
 
-// Encode returns the encoding of *v, which is valid until the next call of Encode or Add.
+// Encode returns the encoding of *v, which is valid until the next call of Encode or Add, or a change of *v.
 func (r *Records) Encode(v erased.Ref) ([]byte, error) { return r.values.Encode(v) }
 
 // Added is Get for the record of the last Add, which must not have been removed.

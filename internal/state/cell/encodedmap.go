@@ -43,8 +43,15 @@ func (e *encodedValues) adopt(f *entry.Field, chain Migrations) {
 	}
 }
 
-func (e *encodedValues) Type() *erased.Type                  { return e.Representation.Type.Type }
-func (e *encodedValues) Encode(v erased.Ref) ([]byte, error) { return e.canonical(v) }
+func (e *encodedValues) Type() *erased.Type { return e.Representation.Type.Type }
+
+func (e *encodedValues) Encode(v erased.Ref) ([]byte, error) {
+	if layout := e.Place.layout; layout != nil && layout.Plain() {
+		return layout.Memory(v), nil
+	}
+	return e.canonical(v)
+}
+
 func (e *encodedValues) Decode(src []byte, v erased.Ref) error {
 	return e.DecodeCanonical(src, nil, v)
 }

@@ -6,7 +6,7 @@ import "github.com/weirstream/weir/internal/gotype/erased"
 // goroutine owns it.
 type Encoding interface {
 	Type() *erased.Type
-	// Encode returns the snapshot encoding of *v, which is valid until the next call.
+	// Encode returns the snapshot encoding of *v, which is valid until the next call or a change of *v.
 	Encode(v erased.Ref) ([]byte, error)
 	// Decode sets the zero value *v to the value that src encodes. The value does not alias src.
 	Decode(src []byte, v erased.Ref) error

@@ -169,6 +169,27 @@ func TestKeyWithManyRecordsMovesToTheStore(t *testing.T) {
 	}
 }
 
+// The records of the frequent key arrive out of order, before and after their partner, and while the index grows.
+func TestKeyWithOnePartnerStaysInTheLogs(t *testing.T) {
+	got, want := newSubtask(t, join(-time.Hour, time.Hour), full), newSubtask(t, join(-time.Hour, time.Hour), storeOnly)
+	for _, s := range []*subtask{got, want} {
+		for step := range int64(20) {
+			if step == 10 {
+				s.push(false, []rec{{Key: "hot"}})
+			}
+			for i := range int64(50) {
+				s.push(true, []rec{{Key: "hot", N: step*50 + i, At: i % 7}})
+			}
+			s.push(true, uniqueKeys(step))
+		}
+		s.push(false, uniqueKeys(3))
+	}
+	requireSameResults(t, got, want)
+	if got.entries() != 0 {
+		t.Errorf("the store has %d keys, want none", got.entries())
+	}
+}
+
 // A condition never sees what the codec omits, so a result does not depend on when conditions are evaluated.
 func TestConditionsSeeRecordsAsTheyAreStored(t *testing.T) {
 	type partly struct {
