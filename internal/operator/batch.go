@@ -222,6 +222,10 @@ func (k *Keyed) tickAt(i int) {
 // Seek makes the key of the batch's record i the current key.
 func (k *Keyed) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
 
+// BoundFrom returns the index of the first record whose entry is bound. While it stays the same during a batch, entries
+// do not move, so two records have the same key if they have the same entry.
+func (k *Keyed) BoundFrom() int { return k.batch.first }
+
 // ShowRecords lets the states of k prefetch for the later records of the batch that has begun.
 func (k *Keyed) ShowRecords(rows *stage.Rows) {
 	k.batch.records, k.batch.recordSize = rows.Vals.RawFirst(), rows.Layout.Records.Size

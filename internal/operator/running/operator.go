@@ -31,6 +31,11 @@ type env struct {
 	options []state.Option
 	// skipped is the number of values that the fold has left out and the operator has not reported.
 	skipped int64
+	// latest is the variable for the value after the last add, if the fold has called useLatest. latestIsStored is true
+	// if it has the value of the current key before an add. recent is nil if that is never so.
+	latest         erased.Ref
+	latestIsStored bool
+	recent         *recentValues
 }
 
 const pendingState = "pending"
@@ -59,6 +64,7 @@ type runningOp struct {
 	defers  bool
 	// notNumbers reports the values that are left out. It is nil before the first.
 	notNumbers *stage.Tally
+	_          stage.Padding
 }
 
 func (o *runningOp) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -94,10 +100,17 @@ func (o *runningOp) receive(rows *stage.Rows) error {
 	if err := o.BeginBatch(rows, rows.Times); err != nil {
 		return err
 	}
+	recent := o.env.recent
 	for i, ts := range rows.Times {
 		o.Tick(i)
 		o.Seek(i)
+		if recent != nil {
+			o.env.latest, o.env.latestIsStored = recent.find(&o.Keyed, rows.Hashes[i])
+		}
 		changed, err := o.add(rows.Val(i))
+		if recent != nil && changed && err == nil {
+			recent.keep(&o.Keyed, rows.Hashes[i])
+		}
 		if o.env.skipped != 0 {
 			o.reportSkipped(ts)
 		}
@@ -111,6 +124,9 @@ func (o *runningOp) receive(rows *stage.Rows) error {
 		if err != nil {
 			return o.FailKey(err)
 		}
+	}
+	if recent != nil {
+		recent.clear()
 	}
 	o.EndBatch()
 	return o.Main.Err()

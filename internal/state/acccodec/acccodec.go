@@ -58,14 +58,10 @@ func (c *Coder) Schema(a accschema.Aggregator) accschema.Schema {
 	return s
 }
 
-// IsVerbatim reports whether the type has only numbers, booleans and strings, and each of its values has an encoding
-// from which it is decoded unchanged.
+// IsVerbatim is that method of cell.Representation.
 func (c *Coder) IsVerbatim() bool {
 	r, _ := cell.AccumulatorRepresentation(c.typ) // New has checked the type.
-	if r.Codec == nil {
-		return r.Place.Class == cell.String
-	}
-	return r.Codec.Plan != nil && r.Codec.Plan.IsVerbatim()
+	return r.IsVerbatim()
 }
 
 func (c *Coder) frame() *frame {

@@ -112,6 +112,25 @@ func representationOf(typ *anycodec.Type, o Options) (Representation, error) {
 	return f, o.Migrations.distinct(typ.Reflect, f.Place.Format, true)
 }
 
+// IsVerbatim reports whether the type has only numbers, booleans and strings, and each of its values has an encoding
+// from which it is decoded unchanged. It is false for a type that is stored in its memory layout.
+func (f *Representation) IsVerbatim() bool {
+	if f.Codec == nil {
+		return f.Place.Class == String
+	}
+	return f.Codec.Plan != nil && f.Codec.Plan.IsVerbatim()
+}
+
+// ReadsBackVerbatim reports whether a single value with these options is encoded, and a read has no other effect than to
+// return an equal copy of the value that was stored last.
+func ReadsBackVerbatim(r *Registry, typ *anycodec.Type, o Options) bool {
+	if o.Codec != nil || o.TTL.On() {
+		return false
+	}
+	f, err := newRepresentation(r.shared(typ), nil)
+	return err == nil && f.IsVerbatim()
+}
+
 // put stores *v in a slot of some width. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
 //
