@@ -34,6 +34,8 @@ type List struct {
 	Generation, Readers int
 	Buf                 []byte
 	Err                 error
+	// appended is the size of the last encoded element, as far as it fits. The next one probably has a similar size.
+	appended uint16
 }
 
 // ListSlot is the part of a list that is stored in the key's entry.
@@ -115,6 +117,7 @@ func (c *List) PushEncoded(p entry.Ptr, a *memory.Arena, at int64, b []byte) {
 	if c.Place.Format.Size <= 0 {
 		size += (bits.Len(uint(len(b))|1) + 6) / 7 // the uvarint length
 	}
+	c.appended = uint16(min(size, math.MaxUint16))
 	c.AppendElement(unsafe.Slice((*byte)(c.extend(p, a, 1, size)), size)[:0], at, b)
 }
 
@@ -165,8 +168,7 @@ func (c *List) extend(p entry.Ptr, a *memory.Arena, n, size int) unsafe.Pointer 
 		if int64(used+size) > memory.MaxBlockBytes {
 			c.Place.failTooLarge(a, "a list", used+size)
 		}
-		doubled := int(min(2*int64(used), memory.MaxBlockBytes))
-		h := a.Alloc(max(doubled, used+size))
+		h := a.Alloc(max(grownSize(used), used+size))
 		b = a.Bytes(h, 0)
 		copy(b[:used], a.Bytes(s.Block, used))
 		a.Free(s.Block)
@@ -175,6 +177,14 @@ func (c *List) extend(p entry.Ptr, a *memory.Arena, n, size int) unsafe.Pointer 
 	s.Used += uint64(size)
 	s.Count += uint32(n)
 	return unsafe.Add(Start(b), used)
+}
+
+// grownSize returns the size of the block that replaces a full one. A small list doubles, because an allocation costs
+// more than its few bytes. A larger one grows by half, because the first touch of memory costs more than a copy.
+func grownSize(used int) int {
+	const doubledBytes = 512
+	more := max(used/2, min(used, doubledBytes))
+	return int(min(int64(used)+int64(more), memory.MaxBlockBytes))
 }
 
 func (c *List) clear(p entry.Ptr, a *memory.Arena) {

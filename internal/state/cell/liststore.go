@@ -82,10 +82,14 @@ func putTime(e unsafe.Pointer, at int64) {
 }
 
 // span returns what an append needs: the start of the block, whose header holds the capacity, and
-// the end of the last element. A snapshot reads the whole list.
+// the room after the last element. A snapshot reads the whole list.
 func (c *List) span(p entry.Ptr, frozen bool) memory.Span {
 	s := c.Slot(p)
-	return memory.Span{Block: s.Block, Len: int(s.Used), Ends: !frozen}
+	span := memory.Span{Block: s.Block, Len: int(s.Used)}
+	if !frozen {
+		span.Room = max(c.appended, 1)
+	}
+	return span
 }
 
 // appendTo encodes a list: the count, then per element its time with TTL and

@@ -145,8 +145,9 @@ func (v View) Frozen() bool { return v.seq != 0 }
 type Span struct {
 	Len   int
 	Block Handle
-	// Ends is true if only the first and the last byte are needed.
-	Ends bool
+	// Room is 0 if all bytes are needed. Otherwise only the first and the last byte are, and about that many bytes will be
+	// appended.
+	Room uint16
 	// Skip is the number of bytes at the start that a snapshot must not read.
 	Skip uint8
 }
@@ -160,10 +161,14 @@ func (a *Arena) PrefetchSpan(s Span) {
 		return
 	}
 	first := uintptr(unsafe.Pointer(a.header(s.Block)))
-	if s.Ends {
-		Prefetch([]uintptr{first, first + headerBytes + uintptr(s.Len)}, 1)
-	} else {
+	switch end := first + headerBytes + uintptr(s.Len); {
+	case s.Room == 0:
 		Prefetch([]uintptr{first}, headerBytes+uintptr(min(s.Len, maxTouched)))
+	case s.Room == 1:
+		Prefetch([]uintptr{first, end}, 1)
+	default:
+		Prefetch([]uintptr{first}, 1)
+		Prefetch([]uintptr{end}, uintptr(min(s.Room, maxTouched)))
 	}
 }
 
@@ -189,7 +194,7 @@ func (v View) TouchSpans(spans []Span) (sum byte) {
 				continue
 			}
 			n, step := min(s.Len, most), line
-			if s.Ends {
+			if s.Room > 0 {
 				n, step = s.Len, s.Len
 			}
 			if invariants.Enabled { // The owner may change the bytes between those that are loaded.

@@ -13,11 +13,11 @@ func TestTouchSpans(t *testing.T) {
 		b[i] = 1
 	}
 	for span, loads := range map[Span]int{
-		{}:                                0,
-		{Block: h, Len: 1}:                2,
-		{Block: h, Len: 65}:               3,
-		{Block: h, Len: 2000}:             9,
-		{Block: h, Len: 2000, Ends: true}: 2,
+		{}:                             0,
+		{Block: h, Len: 1}:             2,
+		{Block: h, Len: 65}:            3,
+		{Block: h, Len: 2000}:          9,
+		{Block: h, Len: 2000, Room: 1}: 2,
 	} {
 		var spans []Span
 		for n := 1; n < 200; n++ {

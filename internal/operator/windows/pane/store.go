@@ -255,7 +255,7 @@ func (l *locator) blockSpan(p entry.Ptr, _ bool) memory.Span {
 	if h.block == 0 || isTree(h) {
 		return memory.Span{}
 	}
-	return memory.Span{Block: h.block, Len: int(*dropped(h)+h.count) * int(l.size), Ends: true}
+	return memory.Span{Block: h.block, Len: int(*dropped(h)+h.count) * int(l.size), Room: 1}
 }
 
 // newestSpan implements entry.Field.Span for encoded accumulators. It returns the bytes of the newest slice if the
