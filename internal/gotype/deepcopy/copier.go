@@ -96,16 +96,21 @@ func (c *Copier) planStruct(t reflect.Type) func(unsafe.Pointer) {
 	type field struct {
 		*plan
 		offset uintptr
+		// isReference is true if the field refers to nothing whenever its first word is nil.
+		isReference bool
 	}
 	var fields []field
 	for f := range t.Fields() {
 		if p := c.planOf(f.Type); p != nil && !typewalk.IsMessageCache(t, f) {
-			fields = append(fields, field{p, f.Offset})
+			kind := f.Type.Kind()
+			fields = append(fields, field{p, f.Offset, kind != reflect.Struct && kind != reflect.Array})
 		}
 	}
 	return func(at unsafe.Pointer) {
 		for _, f := range fields {
-			f.detach(unsafe.Add(at, f.offset))
+			if p := unsafe.Add(at, f.offset); !f.isReference || *(*unsafe.Pointer)(p) != nil {
+				f.detach(p)
+			}
 		}
 	}
 }
