@@ -25,7 +25,7 @@ release_command() { # JOB
     few-maps-lsm)                echo "orders -backend lsm -job index -keys 3000 -records ${RECORDS:-2400000}" ;;
     slow-lsm)                    echo "runtime/aging -slow" ;;
     q4 | q9 | q18 | q20)         echo "nexmark -cost -queries $1 -events ${RECORDS:-10000000}" ;;
-    twenty)                      echo "tables -twenty" ;;
+    twenty)                      echo "tables -twenty -orders 100000 -changes ${RECORDS:-200000}" ;;
     events)                      echo "$events" ;;
     events-expiring)             echo "$events -ttl 2s" ;;
     events-lsm)                  echo "$events -backend lsm" ;;
