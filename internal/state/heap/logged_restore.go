@@ -43,7 +43,7 @@ func (c *core) moveToLog(g int) error {
 			t.used--
 		}
 	}
-	// The table has holes now, so its other entries must move too.
+	// The holes would end the searches for the other entries, so those must move too.
 	if t.used > 0 {
 		c.resize(g, c.sizeFor(g, 0, t.used))
 	} else if t.array != nil {
