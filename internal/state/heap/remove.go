@@ -51,12 +51,16 @@ func (c *core) locationOf(p entry.Ptr) location {
 }
 
 // removeEmpties removes the entries listed in empties that are still empty. A location may be
-// listed twice, or hold another entry by now.
+// listed twice, or hold another entry by now. An eviction leaves its locations listed, so their table may also have shrunk.
 func (c *core) removeEmpties() {
 	for len(c.empties) > 0 {
 		last := len(c.empties) - 1
 		e := c.empties[last]
 		t := &c.tables[e.group]
+		if e.pos >= t.size {
+			c.empties = c.empties[:last]
+			continue
+		}
 		p := c.at(t, e.pos)
 		isEmpty := *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used
 		// An empty entry hides the key's row in the tier. If it were removed now, the next read would load that row.

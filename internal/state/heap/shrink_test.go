@@ -1,6 +1,7 @@
 package heap
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -128,5 +129,19 @@ func TestShrunkWheelKeepsItsReferences(t *testing.T) {
 	equalRefs(t, got, want)
 	if n := pool.InUse(); n > peak/8 {
 		t.Errorf("the empty wheel keeps %d of %d bytes", n, peak)
+	}
+}
+
+// An eviction lists the positions of the vacant entries that it moves, and a table can shrink before the next removal.
+func TestPositionBeyondAShrunkTableIsNotRead(t *testing.T) {
+	r, rng := newChainRig(t), rand.New(rand.NewPCG(1, 1))
+	c := r.store.Core()
+	for g := range c.tables {
+		// No memory is mapped that far from a table.
+		c.empties = append(c.empties, location{g, math.MaxUint32})
+	}
+	r.set(rng, 1, 2, 3)
+	if len(c.empties) != 0 || r.store.Len() != len(r.model) {
+		t.Errorf("%d positions are listed, and the store has %d of %d keys", len(c.empties), r.store.Len(), len(r.model))
 	}
 }
