@@ -62,9 +62,9 @@ func decodeCopiedBatch(entry []byte, timestamp int64) (copiedBatch, error) {
 	return b, unreadableBatch(in.Err())
 }
 
-// scan calls fn with each record. hasPartition tells whether the topic still has the batch's partition.
+// scan calls fn with each record. hasPartition is true if the topic still has the batch's partition.
 //
-// A record with a key gets its partition as it did the first time. The client would spread the others anew, and since
+// A record with a key gets its partition as it did the first time. The client would spread the others again, and since
 // the log has no order between partitions, they stay in theirs if possible.
 func (b *copiedBatch) scan(decompressor kgo.Decompressor, hasPartition bool, fn recordFunc) error {
 	records, err := decompressor.Decompress(b.records, b.codec)

@@ -125,7 +125,7 @@ func (c *compressedBatches) keep(batch compressedBatch) {
 	c.byFirst[first] = batch
 }
 
-// take removes and returns a batch whose first record has this hash. It returns zero if there is none.
+// take removes and returns a batch whose first record has this hash. Without such a batch it returns zero.
 func (c *compressedBatches) take(first uint64) compressedBatch {
 	c.mu.Lock()
 	defer c.mu.Unlock()

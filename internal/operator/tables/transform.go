@@ -9,7 +9,7 @@ import (
 )
 
 // Transform adds the operator of table.Map, or that of table.Filter if result is nil. It has no state. f returns the
-// new row, or nil if there is none. It may write the row to *spare. A row that is set aside is deleted, so that its old
+// new row, or nil for no row. It may write the row to *spare. A row that is set aside is deleted, so that its old
 // result does not stay.
 func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spare erased.Ref) erased.Ref) *Table {
 	var mapped *Table

@@ -47,7 +47,8 @@ func (p *pending) check(t *testing.T, since uint32) {
 	}
 	for i := range want {
 		var r Record
-		if sorted.Read(&r, i); !reflect.DeepEqual(r, want[i]) {
+		sorted.Read(&r, i)
+		if !reflect.DeepEqual(r, want[i]) {
 			t.Fatalf("record %d is %v, want %v", i, r, want[i])
 		}
 	}
