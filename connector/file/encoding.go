@@ -3,12 +3,14 @@ package file
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
@@ -86,12 +88,31 @@ func everyOtherIsZero(b []byte, first int) bool {
 // unit is the size of a code unit in bytes.
 func (c *charset) unit() int { return len(c.lf) }
 
+// converter converts the lines of one reader.
+type converter struct {
+	*charset
+	decoder *encoding.Decoder
+	// spare is the unused end of the memory that the last lines share. An allocation costs half as much as the conversion
+	// of a short line.
+	spare []byte
+}
+
+const convertedBlockBytes = 32 << 10
+
 // decode converts text to UTF-8. With an error, invalid bytes have become U+FFFD.
-func (c *charset) decode(raw []byte) ([]byte, error) {
+func (c *converter) decode(raw []byte) ([]byte, error) {
 	if c.encoding == nil {
 		return raw, nil
 	}
-	text, err := c.encoding.NewDecoder().Bytes(raw)
+	if c.decoder == nil {
+		c.decoder = c.encoding.NewDecoder()
+	}
+	if cap(c.spare) < len(raw) {
+		c.spare = make([]byte, 0, max(len(raw), convertedBlockBytes))
+	}
+	text, _, err := transform.Append(c.decoder, c.spare, raw)
+	c.spare = text[len(text):]
+	text = slices.Clip(text)
 	if err == nil && !bytes.Contains(text, []byte("\ufffd")) {
 		return text, nil
 	}

@@ -19,7 +19,7 @@ const (
 // text is the content of a file of lines. Its compression, encoding and line end are derived from
 // the beginning of the file alone, so that all its ranges and all restarts agree.
 type text struct {
-	*charset
+	converter
 	// part is a copy of the Part, with its compression, range and position adapted to the content.
 	part *Part
 	// mark is the size of the byte order mark.
@@ -197,19 +197,21 @@ func (t *text) seek(offset int64) (io.ReadCloser, error) {
 	return t.part.Open(offset)
 }
 
-// index returns the offset of the first code unit of b that equals unit, or -1.
+// index returns the offset of the first code unit of b that equals unit, which is lf or cr, or -1.
 func (t *text) index(b, unit []byte) int {
 	if len(unit) == 1 {
 		return bytes.IndexByte(b, unit[0])
 	}
+	// The other bytes of a line end are zero, and a search for one byte is several times as fast as one for more.
+	nonzero := max(unit[0], unit[len(unit)-1])
 	for from := 0; ; from++ {
-		i := bytes.Index(b[from:], unit)
+		i := bytes.IndexByte(b[from:], nonzero)
 		if i < 0 {
 			return -1
 		}
 		from += i
-		if from%t.unit() == 0 {
-			return from
+		if start := t.floor(from); bytes.HasPrefix(b[start:], unit) {
+			return start
 		}
 	}
 }
