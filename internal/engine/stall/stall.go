@@ -132,6 +132,8 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	h := slices.MinFunc(holders, func(a, b holder) int { return cmp.Compare(a.Watermark, b.Watermark) })
 	source := fmt.Sprintf("%s %q (%s)", h.source.Role, h.source.ID, h.source.Site)
 	s := Stall{Source: h.source.ID, Folder: h.Folder.Name}
+	// A source that keeps up waits for its next discovery most of the time, so that alone explains no stall.
+	hasSentMore := metrics[h.source.ID][h.subtask].Watermark.Load() > watermark
 	switch {
 	case h.source.EventTime == graph.HoldsUntilEnd:
 	case h.source.EventTime == graph.HoldsForever:
@@ -141,7 +143,7 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	case h.Folder.GrowingFile != "" && h.Watermark <= watermark:
 		s.Cause = fmt.Sprintf("%s waits until the file %q has stopped growing, and is older than any file.QuietFor; rotate the file, or exclude it with file.Ignore",
 			source, h.Folder.GrowingFile)
-	case h.AwaitsDiscovery:
+	case h.AwaitsDiscovery && !hasSentMore:
 		s.Cause = source + " waits for a discovery of new splits to finish; check that discovery succeeds and that its interval is short"
 	case h.Watermark > watermark:
 		s.Source, s.Cause = "", "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
