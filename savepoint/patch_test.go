@@ -182,6 +182,18 @@ func wantCatalog(t *testing.T, path string, want map[string]int32) {
 	}
 }
 
+func TestVerifyExplainsACopyWithoutSharedFiles(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "chk-2")
+	check(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "golden", "data3", "chk-2"))))
+	r, err := savepoint.Verify(t.Context(), dir, nil)
+	check(t, err)
+	const advice = "copy the job's whole directory"
+	if len(r.Damage) != 2 || !strings.Contains(r.Damage[0], advice) || strings.Contains(r.Damage[1], advice) {
+		t.Errorf("damage: %q", r.Damage)
+	}
+}
+
 // Each file is intact, but the first file of the chain is empty, so the patch has no map to apply to.
 func TestVerifyFindsAPatchWithoutItsMap(t *testing.T) {
 	t.Parallel()

@@ -180,6 +180,8 @@ type verifier struct {
 	done, total int64
 	// bad is true for the files that failed verification.
 	bad map[string]bool
+	// lacksShared is true once a file in the job's folder shared has been reported as missing.
+	lacksShared bool
 	// patched is true for the operators that have a section of patches.
 	patched   map[*snapshot.Operator]bool
 	key, last []byte
@@ -284,10 +286,15 @@ func (v *verifier) file(f snapshot.File) error {
 	name := path.Join(v.s.dir, f.Name)
 	err := snapshot.VerifyFile(v.ctx, v.s.blobs, name, f, v.read)
 	v.bad[f.Name] = err != nil
+	isMissing := errors.Is(err, storage.ErrNotFound)
+	if isMissing && snapshot.IsShared(f.Name) && !v.lacksShared {
+		v.lacksShared = true // A copy lacks all shared files, and one piece of advice is enough.
+		err = fmt.Errorf("%w; the job's checkpoints share this file, so copy the job's whole directory, or take a savepoint", err)
+	}
 	if err := v.recordCorruption(err); err != nil {
 		return err
 	}
-	if errors.Is(err, storage.ErrNotFound) {
+	if isMissing {
 		return nil // a missing file has no structure to check
 	}
 	native, owners := v.owners(f.Name)
