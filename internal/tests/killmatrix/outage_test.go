@@ -57,12 +57,9 @@ func republishPoint(label string) bool {
 	return publishes && *sinkName == kafkaExactlyOnce
 }
 
-// prepareFor leaves a completed checkpoint with aborted transactions, if the next process needs them to reach a label.
-func (c *campaign) prepareFor(label string) {
+// leaveAbortedTransactions leaves a completed checkpoint whose transactions are aborted.
+func (c *campaign) leaveAbortedTransactions() {
 	c.Helper()
-	if !republishPoint(label) {
-		return
-	}
 	c.killAt("commit.begin,2", 0)
 	tool := kafka.NewTransactions(kafka.Brokers(strings.Split(c.address, ",")...))
 	defer tool.Close()

@@ -101,6 +101,20 @@ func (c *campaign) runKillCase(b killCase) (reached bool) {
 	})
 }
 
+// prepareFor leaves what the next process needs to reach a label.
+func (c *campaign) prepareFor(label string) {
+	c.Helper()
+	switch {
+	case republishPoint(label):
+		c.leaveAbortedTransactions()
+	case label == "abandoned.begin":
+		// A checkpoint whose data files are all shared leaves no directory if it is interrupted. The final checkpoint of a
+		// stop also has a commit marker, which an interrupted deletion leaves.
+		c.halt(1, suspendSignal, exitStopped)
+		c.killAt("delete.half,1", 0)
+	}
+}
+
 // retryUntilReached starts the job until it reaches a point, at most six times. Recovery reaches
 // some points only if it finds something to clean up, so a process before it is killed to leave
 // that behind.
