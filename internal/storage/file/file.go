@@ -385,8 +385,7 @@ func (b *Blobs) Delete(ctx context.Context, name string) error {
 // removeEmpty removes dir and then its parents below the root, as long as they are empty. It
 // returns the first directory that remains. Writers create the directories again when needed.
 func (b *Blobs) removeEmpty(dir string) string {
-	for dir != b.dir && syscall.Rmdir(dir) == nil { // fails unless empty, and spares symbolic links
-		b.durable.Delete(dir)
+	for dir != b.dir && b.removeDir(dir) {
 		dir = filepath.Dir(dir)
 	}
 	return dir
@@ -394,8 +393,8 @@ func (b *Blobs) removeEmpty(dir string) string {
 
 // RemoveStale deletes the temporary files below prefix that were last written before the given
 // time, which crashed processes have left behind. The time must be early enough to exclude writes
-// in progress in other processes. Directories that become empty are removed too. RemoveStale
-// returns the number of deleted files.
+// in progress in other processes. Empty directories of that age, and those that become empty, are
+// removed too. RemoveStale returns the number of deleted files.
 func (b *Blobs) RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error) {
 	return b.RemoveStaleExcept(ctx, prefix, "", before)
 }
@@ -415,23 +414,40 @@ func (b *Blobs) RemoveStaleExcept(ctx context.Context, prefix, skip string, befo
 		if skip != "" && e.IsDir() && file == filepath.Join(root, skip) {
 			return fs.SkipDir
 		}
+		// A process was killed before it created the first file, or after it deleted the last.
+		if e.IsDir() && file != root && isOlder(e, before) && b.removeDir(file) {
+			return fs.SkipDir
+		}
 		if !e.Type().IsRegular() || !strings.HasPrefix(e.Name(), tempPrefix) || strings.HasPrefix(e.Name(), ownTempPrefix) {
 			return nil
 		}
-		info, err := e.Info()
-		if err != nil || !info.ModTime().Before(before) {
-			return nil //nolint:nilerr // gone meanwhile, or too young
+		if !isOlder(e, before) {
+			return nil
 		}
 		if os.Remove(file) == nil { // else it is tried again next time
 			removed++
 		}
-		if dir := filepath.Dir(file); dir != root && os.Remove(dir) == nil { // fails unless empty
-			b.durable.Delete(dir)
+		if dir := filepath.Dir(file); dir != root && b.removeDir(dir) {
 			return fs.SkipDir
 		}
 		return nil
 	})
 	return removed, err
+}
+
+// isOlder reports whether an entry still exists, and was last written before a time.
+func isOlder(e fs.DirEntry, before time.Time) bool {
+	info, err := e.Info()
+	return err == nil && info.ModTime().Before(before)
+}
+
+// removeDir removes a directory if it is empty, and reports whether it did. It spares symbolic links.
+func (b *Blobs) removeDir(dir string) bool {
+	if syscall.Rmdir(dir) != nil {
+		return false
+	}
+	b.durable.Delete(dir)
+	return true
 }
 
 // path checks the name and returns its file.

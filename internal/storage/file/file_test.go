@@ -143,6 +143,20 @@ func TestRemoveStaleRemovesEmptyDirectories(t *testing.T) {
 	}
 }
 
+func TestRemoveStaleRemovesOldDirectoriesWithoutFiles(t *testing.T) {
+	dir, now := t.TempDir(), time.Now()
+	for name, written := range map[string]time.Time{"chk-1": now.Add(-2 * time.Hour), "chk-2": now} {
+		empty := filepath.Join(dir, "job", name)
+		if err := errors.Join(os.MkdirAll(empty, 0o777), os.Chtimes(empty, written, written)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := file.New(dir).RemoveStale(t.Context(), "job", now.Add(-time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	want(t, files(t, dir), "job", "job/chk-2")
+}
+
 func TestErrorsNameFileAndCause(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "plain"), nil, 0o666); err != nil {
