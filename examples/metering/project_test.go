@@ -184,7 +184,8 @@ func (r *rig) start(flags ...string) (kill func()) {
 	return func() {
 		r.must(job.Process.Kill())
 		_ = job.Wait() // It reports the signal.
-		strict.Check(r.T, r.readLog())
+		// The input has late events, and the first batch of a partition after a restore may have no others.
+		strict.Check(r.T, r.readLog(), "the first records after the restore are behind the restored watermark")
 	}
 }
 
