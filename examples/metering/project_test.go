@@ -184,8 +184,7 @@ func (r *rig) start(flags ...string) (kill func()) {
 	return func() {
 		r.must(job.Process.Kill())
 		_ = job.Wait() // It reports the signal.
-		// The input has late events, and the first batch of a partition after a restore may have no others.
-		strict.Check(r.T, r.readLog(), "the first records after the restore are behind the restored watermark")
+		strict.Check(r.T, r.readLog())
 	}
 }
 

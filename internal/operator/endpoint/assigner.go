@@ -89,6 +89,7 @@ type assignerOp struct {
 	// awaitsFirst is true from a restore until the first record. resumed is then the restored watermark, or None.
 	awaitsFirst bool
 	resumed     int64
+	behind      behindCheck
 	// highest is the highest watermark that any subtask had before a restore, or None.
 	highest int64
 }
@@ -128,8 +129,8 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 	if !o.strategy.Generates() {
 		return o.Main.Pass(vals, times, nil)
 	}
-	if o.awaitsFirst && vals.Len > 0 {
-		o.checkFirstBatch(times)
+	if vals.Len > 0 {
+		o.checkRestoredTime(times)
 	}
 	o.overtaken = false
 	o.setResting(false)

@@ -74,6 +74,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 		}
 	}
 	o.resumed = splittime.Combine(stored)
+	o.behind = newBehindCheck(o.resumed)
 	o.whole.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
 	o.restoreSplits(from.Source.Subtasks, splittime.CombineAhead(stored))
 	o.resumeQuietTime(stored)
@@ -106,14 +107,13 @@ func (o *assignerOp) restoreSplits(stored []snapshot.Subtask, ahead *splittime.A
 	}
 }
 
-// checkFirstBatch compares the first records after a restore with the restored watermark.
-func (o *assignerOp) checkFirstBatch(times []int64) {
-	o.awaitsFirst = false
-	if o.resumed == watermark.None {
+// checkRestoredTime compares a batch with the restored watermark, before the batch is emitted.
+func (o *assignerOp) checkRestoredTime(times []int64) {
+	if o.awaitsFirst && o.resumed == watermark.None {
 		o.Context.WithdrawRestoredTime()
-	} else {
-		warnIfBehind(o.Context, times, o.resumed)
 	}
+	o.awaitsFirst = false
+	o.behind.observe(o.Context, times)
 }
 
 // warnIfStanding is that method of a source.

@@ -26,9 +26,8 @@ type restoredTime struct {
 	returned []splittime.Unassigned
 	// claimed has the times of the subtask's own splits, until they take effect.
 	claimed map[string]splittime.Split
-	// resumed has the subtask's splits that have a restored time. The value is the watermark until the split's first
-	// record, and then watermark.None.
-	resumed map[string]int64
+	// resumed has the subtask's splits that have a restored time.
+	resumed map[string]*behindCheck
 	// highest is the highest watermark that any subtask can restore, or watermark.None.
 	highest int64
 	// settled is true once the subtask has all splits that the enumerator found at its start.
@@ -43,7 +42,7 @@ type restoredTime struct {
 func (o *sourceOp) loadTimes(from *stage.Restore) {
 	r, strategy := &o.restored, o.strategy.Identity()
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
-	r.resumed = map[string]int64{}
+	r.resumed = map[string]*behindCheck{}
 	finished := make([]*splittime.Finished, len(from.Source.Subtasks))
 	latest := latestWatermark(o.Context, o.splits)
 	var unassigned []splittime.Unassigned
@@ -138,7 +137,7 @@ func (o *sourceOp) claimTime(id string) {
 	} else {
 		r.claimed[id] = t
 	}
-	r.resumed[id] = t.Watermark
+	r.resumed[id] = new(newBehindCheck(t.Watermark))
 	delete(r.unclaimed, id)
 }
 
@@ -148,12 +147,11 @@ func (o *sourceOp) checkRestoredTime(id string, times []int64) {
 	if r.resumed == nil {
 		return
 	}
-	switch wm, ok := r.resumed[id]; {
-	case !ok && o.shared.emitted == watermark.None: // A later split cannot lower the watermark of the subtask.
+	switch behind, ok := r.resumed[id]; {
+	case ok:
+		behind.observe(o.Context, times)
+	case o.shared.emitted == watermark.None: // A later split cannot lower the watermark of the subtask.
 		o.Context.WithdrawRestoredTime()
-	case ok && wm != watermark.None:
-		r.resumed[id] = watermark.None
-		warnIfBehind(o.Context, times, wm)
 	}
 }
 

@@ -7,9 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
-	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/watermark"
 )
 
 // This file has what sources and assigners both do with a watermark strategy.
@@ -56,18 +54,6 @@ func whyDiscarded(from *stage.Restore, s *snapshot.Subtask, strategy string) str
 		return "the watermark strategy has changed"
 	}
 	return ""
-}
-
-// warnIfBehind warns if all times of the first batch after a restore are at or before the restored watermark. That is the
-// only sign of a change within a timestamp function.
-func warnIfBehind(c *stage.Context, times []int64, restored int64) {
-	newest := watermark.None
-	for _, at := range times {
-		newest = max(newest, at)
-	}
-	if newest != watermark.None && newest <= restored {
-		health.WarnOnce(c.Context, "the first records after the restore are behind the restored watermark, so they are late; "+snapshot.DiscardRemedy)
-	}
 }
 
 // notAhead returns the watermarks that are at most limit, so that a restart cures one that a generator has set too far.

@@ -4,6 +4,7 @@ package eventtime
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -229,6 +230,45 @@ func TestMaxAheadKeepsTheWindowsOfADrainClosed(t *testing.T) {
 	log.want(t, "exceeds MaxAhead", false)
 }
 
+func TestOnlyALongRunOfRecordsBehindTheRestoredWatermarkWarns(t *testing.T) {
+	late := func(n int) []int64 { return slices.Repeat([]int64{10}, n) }
+	cases := map[string]struct {
+		// The job reads each part before the next is written, so a part begins a batch.
+		parts [][]int64
+		warns bool
+	}{
+		"one late record":            {parts: [][]int64{late(1)}},
+		"late records after another": {parts: [][]int64{late(999), {101}, late(1000)}},
+		"only late records":          {parts: [][]int64{late(1), late(999)}, warns: true},
+	}
+	for name, c := range cases {
+		for _, variant := range []string{"source", "assigner"} {
+			t.Run(name+"/"+variant, func(t *testing.T) {
+				f := newFixture(t, 1)
+				build := func(j *stream.Job) stream.Stream[int64] {
+					if variant == "assigner" {
+						return assigned(inOrder)(f.from(j, "a", f.topic("a"), watermark.Strategy[int64]{}))
+					}
+					return seconds(f.from(j, "a", f.topic("a"), inOrder))
+				}
+				f.put("a", 0, 99, 100)
+				read := 2
+				f.runUntil(f.start(1, build), read, 99)
+
+				var log logText
+				h := f.start(1, build, log.option())
+				for _, part := range c.parts {
+					f.put("a", 0, part...)
+					read += len(part)
+					f.settle(h, read)
+				}
+				f.must(h.Stop(f.ctx))
+				log.want(t, "the first records after the restore are behind", c.warns)
+			})
+		}
+	}
+}
+
 func TestKeyDiscardsEventTimeOnce(t *testing.T) {
 	for _, variant := range []string{"source", "assigner"} {
 		t.Run(variant, func(t *testing.T) {
@@ -249,7 +289,7 @@ func TestKeyDiscardsEventTimeOnce(t *testing.T) {
 			var unaware, discarding, repeated logText
 			f.put("a", 0, 10)
 			f.runUntil(f.start(1, build, unaware.option()), 3, 1)
-			unaware.want(t, "the first records after the restore are behind", true)
+			unaware.want(t, "the watermark is still that of the snapshot", true)
 			unaware.want(t, snapshot.DiscardEventTimeKey, true)
 
 			f.put("a", 0, 20, 30)
