@@ -98,7 +98,7 @@ func joinFeatures() []feature {
 		}),
 	}, variations([]feature{
 		operator("temporal join with lateness", func(in records) records {
-			return stream.TemporalJoin(halves(in, byVisit), "op", life, first, stream.AllowedLateness(life))
+			return stream.TemporalJoin(halves(in, byPairOfVisits), "op", life, first, stream.AllowedLateness(life))
 		}),
 		operator("outer interval join", func(in records) records {
 			return stream.FullIntervalJoin(halves(in, byRecord), "op", -life, life, either)

@@ -23,6 +23,12 @@ func byVisit(r record) string {
 	return text(visit, keyBytes)
 }
 
+// byPairOfVisits gives a visit of even records and one of odd records the same key.
+func byPairOfVisits(r record) string {
+	visit, _ := visitOf(r)
+	return text(visit/2, keyBytes)
+}
+
 // visitOf returns the number of a record's visit, and whether the record is its last.
 func visitOf(r record) (visit int64, last bool) {
 	place := r.N % *perStep
