@@ -34,7 +34,10 @@ func forgetting(size int64) operator {
 		build: func(s site) records {
 			result := func(key int64, _ window.Span, n int64) record { return numberResult(key, n) }
 			opts := s.lateOptions(stream.ForgetWhen(func(v record) bool { return v.Text == request }))
-			in := byKey(stream.FlatMap(s.in[0], withRequest))
+			// The records of a key pass one subtask. Otherwise a later request from another subtask could arrive between
+			// a record and its own request, and would rightly emit the record's window.
+			together := stream.PartitionBy(s.in[0], func(v record, subtasks int) int { return int(v.Key) % subtasks })
+			in := byKey(stream.FlatMap(together, withRequest))
 			return s.divertLate(stream.Aggregate(in, s.id, window.Tumbling(millis(size)), agg.Sum(weight), result, opts...))
 		},
 		check: func(o outcome) error {
