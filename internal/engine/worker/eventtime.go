@@ -136,8 +136,9 @@ func (r *Restored) resumedWatermark(origins []*graph.Node) int64 {
 	return splittime.Combine(splits)
 }
 
-// watermarkFloor returns c.WatermarkFloor for a context that has its other fields. The operator's own stored watermark
-// bounds it, because an operator before it may hold back event time. A harness restores watermarks only on request.
+// watermarkFloor returns c.WatermarkFloor for a context that has its other fields. It is the operator's own stored
+// watermark, which is behind that of the origins if an operator between them holds back event time, and ahead of it if a
+// split has woken up late. A harness restores watermarks only on request.
 func (r *Restored) watermarkFloor(c *stage.Context) *int64 {
 	if c.Restore == nil || c.Restore.Watermark == nil || c.Batch || c.Stepped {
 		return nil
@@ -146,5 +147,9 @@ func (r *Restored) watermarkFloor(c *stage.Context) *int64 {
 	if !ok || resumed == math.MinInt64 || resumed > c.Now() { // The sources may discard a watermark that is ahead of the clock.
 		return nil
 	}
-	return new(min(resumed, *c.Restore.Watermark))
+	stored := *c.Restore.Watermark
+	if stored > c.Now() { // It may be from such a watermark.
+		return new(resumed)
+	}
+	return new(stored)
 }

@@ -127,6 +127,25 @@ func TestFunctionSeesTheRestoredWatermarkAtItsFirstRecord(t *testing.T) {
 	}
 }
 
+// Source b wakes up behind event time, so the watermarks of the sources alone would take the function back.
+func TestFunctionKeepsItsWatermarkAfterASplitWasOvertaken(t *testing.T) {
+	f := newFixture(t, 1)
+	build := func(j *stream.Job) stream.Stream[int64] {
+		both := stream.Union(f.from(j, "a", f.topic("a"), inOrder), f.from(j, "b", f.topic("b"), inOrder.Idle(2*time.Second)))
+		return stream.Union(observed(stream.Filter(both, isProbe)), seconds(stream.Filter(both, func(n int64) bool { return n == 100 })))
+	}
+	f.put("a", 0, 100, 200)
+	f.put("b", 0, 10)
+	h := f.start(1, build)
+	f.want(100) // Event time has overtaken b.
+	f.put("b", 0, 20)
+	f.runUntil(h, 4, 100)
+
+	f.put("b", 0, probe)
+	f.start(2, build)
+	f.want(100, 199_999)
+}
+
 // probe is the only record that the function of such a test gets.
 const probe = 50
 
