@@ -13,14 +13,14 @@ import (
 // promoted from embedded structs, and the ranges of integers. s must be the schema of t. For
 // modifies s and returns it.
 func (s *Schema) Annotate(t reflect.Type) *Schema {
-	a := &annotator{avro: s.avro, json: s.json, replacesJSON: s.replacesJSON, library: s.library, seen: map[*Node]bool{}}
+	a := &annotator{avro: s.avro, json: s.json, replacesJSON: s.replacesJSON, inferred: s.inferred, seen: map[*Node]bool{}}
 	a.node(s.Root.unboxed(), t)
 	return s
 }
 
 type annotator struct {
-	avro, json, replacesJSON, library bool
-	seen                              map[*Node]bool
+	avro, json, replacesJSON, inferred bool
+	seen                               map[*Node]bool
 }
 
 var widths = map[reflect.Kind]Kind{
@@ -70,7 +70,7 @@ func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 			tag.name = "" // As in JSON, the tag neither omits the field nor keeps it from being flattened.
 		}
 		target := f.Type
-		if a.library && target.Kind() == reflect.Pointer && !embedsCycle(target, nil) { // Only the library inlines pointers.
+		if a.inferred && target.Kind() == reflect.Pointer && !embedsCycle(target, nil) { // Only the library inlines pointers.
 			target = target.Elem()
 		}
 		if a.avro && (f.Anonymous && tag.name == "" || tag.inline) && target.Kind() == reflect.Struct && n.field(f.Name) == nil {

@@ -77,7 +77,7 @@ func (m *Mismatch) Error() string {
 // The error is a *Mismatch. Convert may correct stored; see legacy_mislabeled.go.
 func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	w, r := stored.Root.unboxed(), wanted.Root.unboxed()
-	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, fromLibrary: stored.library, records: map[pair]*compiled{}}
+	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, fromLibrary: stored.inferred, records: map[pair]*compiled{}}
 	conv := &Conversion{}
 	conv.step = c.value(w, r, "", fresh)
 	if c.relabeled { // The compiler has compared some fields before it corrected them.
@@ -111,7 +111,7 @@ type compiled struct{ step step }
 type compiler struct {
 	from, to bool // true if the stored or the wanted encoding is Avro
 	json     bool // see Schema.json
-	// fromLibrary is Schema.library of the stored schema. relabeled is true if this compiler has corrected it.
+	// fromLibrary is Schema.inferred of the stored schema. relabeled is true if this compiler has corrected it.
 	fromLibrary, relabeled bool
 	records                map[pair]*compiled
 	mismatch               []string

@@ -47,7 +47,7 @@ func parseAvro(schema string) (*Schema, error) {
 	}
 	n.box = n.Kind == Record && n.ID == "" && p.first == boxName && len(n.Fields) == 1 && n.Fields[0].Name == boxName
 	replacesJSON := FormOf(schema).Base == JSONBase
-	return &Schema{Root: n, avro: true, json: replacesJSON, replacesJSON: replacesJSON, library: docOf(schema) == ""}, nil
+	return &Schema{Root: n, avro: true, json: replacesJSON, replacesJSON: replacesJSON, inferred: docOf(schema) == ""}, nil
 }
 
 type avroParser struct {

@@ -100,8 +100,8 @@ type Schema struct {
 	json bool
 	// replacesJSON is true for an exact form with JSONBase.
 	replacesJSON bool
-	// library is true for an Avro schema without Weir's "doc", as the Avro library infers it.
-	library bool
+	// inferred is true for an Avro schema without Weir's "doc", as the Avro library infers it.
+	inferred bool
 	// relabeled is true if a node is.
 	relabeled bool
 }
