@@ -7,7 +7,9 @@ import (
 	"strings"
 )
 
-// owners decides which subtask reads each partition. A partition keeps its owner until it is released.
+// owners decides which subtask reads each partition. A partition keeps its owner until it is released,
+// even if that subtask restarts. A deleted topic can thus leave a subtask with fewer partitions, and new partitions fill
+// that gap first.
 //
 // The owners are not stored. A restore returns each split with the subtask that had it, and those subtasks keep their
 // partitions if that spreads them evenly.

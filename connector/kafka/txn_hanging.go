@@ -25,6 +25,23 @@ import (
 // From 4.3.0 on, Kafka writes no control record to a partition that has no leader when a transaction
 // ends. The partition's records then share the outcome of the producer's next transaction there. The
 // repair is therefore an empty transaction with the right outcome, before any other use of the id.
+//
+// Kafka 4.3.0 and 4.4.0 do so with either transaction protocol, whereas 4.0.0, 4.1.0 and 4.2.0 wait for the leader.
+// After each commit, every exactly-once delivery asks the partitions whether the transaction is still open there, and
+// waits for those without a leader. If the brokers refuse the repair, the job ends. WriteAhead also completes aborts,
+// and so does ExactlyOnce before it publishes a copy. These cases remain:
+//
+//   - The wait outlasts the timeout of later transactions. ExactlyOnce publishes their copies after a restart, and
+//     TwoPhase reports them as lost.
+//   - A process of ExactlyOnce or TwoPhase ends between the two requests of a repair. The next attempt completes the
+//     commit, or ends with an error about the transaction; see hangingNote.
+//   - An aborted transaction of ExactlyOnce or TwoPhase hangs, and no copy of it is published. Consumers are blocked
+//     until the user aborts it.
+//   - After a restart of WriteAhead, a transaction hangs in a topic that only the encoder of a SinkFunc names.
+//     Consumers are blocked until the user aborts it. The job ends at once if the commit is partial, and otherwise
+//     before it writes to that topic again.
+//   - A process of WriteAhead ends between the two requests of a repair, or its commit arrives just as its successor
+//     fences it. The hanging records are aborted, and the job ends and reports a partial commit.
 type hangingCheck struct {
 	txnClient *txnClient
 	log       *slog.Logger

@@ -10,6 +10,8 @@ import (
 
 // txnStart begins a transaction on its own goroutine, and holds the first chunks until then. Beginning takes three
 // connections and several requests, 30 ms with TLS and SCRAM, for which the stage would otherwise wait.
+// The client connects to any broker, to the transaction coordinator, and to each broker that it writes to. That delays
+// the commit only if the next checkpoint begins in the meantime.
 //
 // An id is initialized only for a record. The id is then free, and a subtask without records sends nothing.
 type txnStart struct {

@@ -12,7 +12,8 @@ import (
 )
 
 // folderKey is the metadata by which an account with a hierarchical namespace
-// (Data Lake Storage) marks a directory.
+// (Data Lake Storage) marks a directory. Directories appear there as empty blobs, which Weir
+// ignores. It deletes a directory with its last file, or later as stale if it stays empty.
 const folderKey = "hdi_isfolder"
 
 var directories = &bucket.Directories{

@@ -40,6 +40,9 @@ const attempts = 5
 // that emulator and the options are ignored.
 func Storage(options ...option.ClientOption) storage.Scheme { return scheme{options} }
 
+// scheme implements storage.Scheme. The service allows about one write a second to an object, so nothing in Weir may
+// rewrite a blob more often. A read can report a missing bucket as a missing blob, so only the first write is certain
+// to detect it.
 type scheme struct{ options []option.ClientOption }
 
 // Schemes implements storage.Scheme.

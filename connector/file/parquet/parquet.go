@@ -34,6 +34,7 @@ func Format[T any]() file.Format[T] { return FormatWithLimits[T](Limits{}) }
 // FormatWithLimits is [Format] with other limits. A negative limit fails the job
 // when the first file is opened.
 func FormatWithLimits[T any](limits Limits) file.Format[T] {
+	// The default of PageBytes is high because pyarrow writes 1,024 values per page, whatever their size.
 	return format[T]{Limits{
 		PageBytes:   cmp.Or(limits.PageBytes, 256<<20),
 		RowBytes:    cmp.Or(limits.RowBytes, 64<<20),

@@ -122,6 +122,10 @@ func (c *column) checkValues(h *meta.PageHeader, groupRows int64) error {
 	return c.pages.checkMean(int64(h.UncompressedPageSize)-pagePadding-rowPadding*rows, rows)
 }
 
+// checkMean rejects oversized input by the sizes that the file declares, before its pages are loaded. The mean does not
+// reveal a single large row, a row that grows when it is decoded, a long decimal or wrong sizes in the footer. The
+// reader detects these only after it has loaded the row's pages and allocated up to RowBytes. That takes less than 200
+// MB with ten columns and the usual pages of 1 MiB, but can reach the limit for all column buffers.
 func (in *input) checkMean(bytes, rows int64) error {
 	if mean := bytes / rows; mean > in.rowLimit {
 		return overLimit(fmt.Sprintf("a row of at least %d bytes", mean), in.rowLimit, "RowBytes")

@@ -4,6 +4,18 @@ package avroread
 // ignores the value's name and its surplus fields, so it would write a withdrawal as a deposit. It does obey a map
 // whose only key names a branch. A Writer therefore passes it a copy of the value with such a map at each of these
 // unions.
+//
+// A value is written as the first of these that applies:
+//
+//  1. The record with the name of its Go type, or that a map with one entry names, as in {"bank.Withdrawn": value}.
+//     unlessLossy has the exception.
+//  2. The record with exactly the value's fields, or else one that holds all of them, or else one that holds all that
+//     are not nil. A tie causes a warning.
+//  3. The first record that accepts the value, with a warning of the lost fields. If a record of rule 1 or one with
+//     exactly its fields has refused the value, that is an error instead.
+//
+// For a map or a struct that several branches accept, or that has more fields than its branch, the choice can take 15
+// times as long as the encoding.
 
 import (
 	"cmp"

@@ -26,6 +26,9 @@ type jsonTarget struct {
 
 // checkProperties returns an error if, at any depth, the properties of a schema are not
 // those of the struct that t has there.
+//
+// The check follows a local $ref, and a oneOf, anyOf or allOf with one branch besides null. It skips other compositions
+// and references, the names in an object with "if" or "patternProperties", and types with their own UnmarshalJSON.
 func checkProperties(schema string, t reflect.Type) error { return checkEach(schema, t, checkNames) }
 
 // checkEach calls check with each part of a schema and the type that t has there.

@@ -15,6 +15,9 @@ import (
 
 // WireType is the encoding of the values of one column. Except for WireText, it is the binary
 // format of the PostgreSQL type with the same name, which the server reads faster than text.
+//
+// COPY uses the binary format only if all columns allow it. Arrays, numeric, interval, a driver.Valuer, and a string
+// for a type other than text, enums, JSON and bytea need the text format.
 type WireType uint8
 
 // The encodings.
