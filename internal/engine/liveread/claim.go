@@ -77,6 +77,9 @@ func (b *budget) endGrant(bytes int64) {
 
 // Claim is the memory of one read. The zero value is ready. The reader calls Release when it no longer
 // holds the values, or has passed them on to their owner.
+//
+// A value counts by its stored size. Unless the state has a codec other than Avro, the elements of its slices and maps
+// and the targets of its pointers count too. The lsm backend loads a stored value before the claim can check its size.
 type Claim struct {
 	// Copies is the number of further copies of the stored bytes that the reader needs.
 	Copies int64

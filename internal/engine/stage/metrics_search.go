@@ -15,6 +15,14 @@ const PairsCounter = "joinPairsFound"
 // therefore combines the searches of all subtasks.
 //
 // A position is an event time, or a processing time if the join does not work in event time.
+//
+// A join has had the time to find a pair when its inputs have ended, or when after the first record of each input:
+//
+//   - in an interval join, the watermark has passed the interval;
+//   - in a temporal join, a record has found no version;
+//   - in a window join, a window has ended;
+//   - in a latest join, table.Enrich or a join of tables, the initial load has ended, and the wait of
+//     stream.WaitForValue, but at most a minute, has passed.
 type PartnerSearch struct {
 	// First describes the first record of each input.
 	First [2]FirstRecord

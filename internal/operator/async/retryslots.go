@@ -28,6 +28,10 @@ const (
 //
 // Timers fire in the order of their times. To reach the timers of other keys, the operator must therefore fire those
 // of hanging keys for which it has no slot. Such keys wait in a queue, which keeps their order.
+//
+// A stop and a savepoint keep that order. After a failure, a key that was in the queue is due again within
+// queuedRecheckMillis. No slot is reserved if Config.Limit is below 20, and other keys also wait while the queue has
+// maxQueuedKeys.
 type retrySlots struct {
 	// all is the number of slots for retries, and hanging is how many of them hanging keys may take.
 	all, hanging          int

@@ -27,7 +27,8 @@ const (
 const partialsState, staleState = "partials", "stale"
 
 // aggregateOp is the operator of GroupBy that is keyed by the group. Only the rows outlive a run: a
-// restored accumulator could stem from other functions.
+// restored accumulator could stem from other functions. A group is therefore read whole at its first
+// change after a restore.
 //
 // If the aggregator can take back a row, each change goes directly into the group's total. The total is
 // computed again from all rows if it has lost its extremes, but only once for each eighth of the rows that has

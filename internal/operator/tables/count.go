@@ -13,6 +13,10 @@ import (
 )
 
 // rowCount keeps stage.Metrics.TableRows. Snapshots store it, because counting would read all state.
+//
+// The count includes the pairs that a join has set aside, and the groups for which an aggregator has no result. If a
+// restore changes the kind of a join but not its version, the count is that of the new query at once, although the
+// table's rows change only when their inputs do.
 type rowCount struct {
 	// of returns the numbers of the current key. The logic sets it, or leaves it nil to count nothing.
 	of func() (rows, unmatched int64)

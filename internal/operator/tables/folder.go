@@ -88,7 +88,7 @@ func (a *Aggregator) decode(acc erased.Ref, src []byte) error {
 type folder struct {
 	agg  *Aggregator
 	rows *rowMap
-	// order is that by which rows sorts its encoded keys.
+	// order is that by which rows sorts its encoded keys. It is bytewise if they hold an enumeration with names.
 	order      keygroup.Order
 	acc, other erased.Ref
 	// keys and values hold the rows that are in no leaf yet.
