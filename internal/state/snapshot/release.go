@@ -9,7 +9,7 @@ import (
 
 // Release is the number that this version of Weir has, or will have, in the list of releases, counted from 1. A test
 // compares it with scripts/releases.txt. Commits have no order that a binary could know, so snapshots record this number.
-const Release = 10
+const Release = 11
 
 // IsBuiltIn reports whether a format, or the handle of a two-phase sink in it, belongs to a connector of Weir.
 func IsBuiltIn(f codec.Format) bool {

@@ -139,6 +139,10 @@ func TestStoredTimeKeepsItsZone(t *testing.T) {
 	expectAll(t, stop(t, "", shownTimes{}.declare), tokyo)
 }
 
+func TestGoldenTimesKeepTheirZones(t *testing.T) {
+	expectAll(t, golden.Copy(t, "testdata/golden/a94e94c4-times", func() string { return stop(t, "", shownTimes{}.declare) }), tokyo)
+}
+
 // The release has stored these times as codec.Time does. The keys find their state, so their encoding is unchanged.
 func TestGoldenTimesKeepTheirInstants(t *testing.T) {
 	expectAll(t, golden.Copy(t, "testdata/golden/3930768c-times", func() string { return stop(t, "", shownTimes{}.declare) }), time.UTC)

@@ -50,6 +50,10 @@ func TestGoldenShapesOfTheNinthRelease(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-0e1bc81a", storedShapes)
 }
 
+func TestGoldenShapesOfTheTenthRelease(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-a94e94c4", storedShapes)
+}
+
 func storedShapes(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 	const keys = 3
 	var script []jobtest.Item[int64]

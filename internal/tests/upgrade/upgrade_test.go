@@ -28,7 +28,7 @@ func TestRealUpgrade(t *testing.T) {
 	}
 	checkout := filepath.Join(dir, "checkout")
 	releases, err := filepath.Glob(filepath.Join(dir, "release-*"))
-	if err != nil || len(releases) < 7 {
+	if err != nil || len(releases) < 8 {
 		t.Fatalf("%s has the releases %q (error: %v), want all since 95935b5f: run scripts/build-upgrade-jobs.sh with an empty directory", dir, releases, err)
 	}
 	for _, s := range scenarios {
