@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -32,7 +33,7 @@ func TestRecallWakesAnIdleSubtask(t *testing.T) {
 	if len(s.posted) != 1 {
 		t.Fatalf("two recalls have posted %d calls, want 1", len(s.posted))
 	}
-	check(t, s.posted[0]())
+	expect.NoError(t, s.posted[0]())
 	if after := s.pool.InUse(); after > before/2 {
 		t.Errorf("the subtask keeps %d of %d bytes", after, before)
 	}

@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"fmt"
@@ -16,12 +16,13 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
 
-// story is an accumulator that the table of a window keeps as a Go value.
-type story struct {
+// windowStory is an accumulator that the table of a window keeps as a Go value.
+type windowStory struct {
 	Digest  int64
 	Texts   [2]string
 	Odd     bool
@@ -29,15 +30,15 @@ type story struct {
 	Float   float64
 }
 
-// telling is an aggregator whose strings grow, shrink, trade places and are invalid UTF-8. It keeps up to longest bytes
+// storyAggregator is an aggregator whose strings grow, shrink, trade places and are invalid UTF-8. It keeps up to longest bytes
 // of a record's text.
-type telling struct{ longest int }
+type storyAggregator struct{ longest int }
 
-func (telling) Kind() string            { return "telling" }
-func (telling) Init(acc *story)         { acc.Numbers = "\xff" }
-func (telling) Merge(_, _ *story) error { panic("a tumbling window has one slice") }
+func (storyAggregator) Kind() string                  { return "telling" }
+func (storyAggregator) Init(acc *windowStory)         { acc.Numbers = "\xff" }
+func (storyAggregator) Merge(_, _ *windowStory) error { panic("a tumbling window has one slice") }
 
-func (a telling) Add(acc *story, r rec) error {
+func (a storyAggregator) Add(acc *windowStory, r rec) error {
 	acc.Digest = acc.Digest*31 + r.N
 	acc.Odd = !acc.Odd
 	acc.Texts = [2]string{r.Text[:min(len(r.Text), a.longest)], acc.Texts[0]}
@@ -49,30 +50,30 @@ func (a telling) Add(acc *story, r rec) error {
 	return nil
 }
 
-func (telling) Result(acc *story) (story, bool) { return *acc, true }
+func (storyAggregator) Result(acc *windowStory) (windowStory, bool) { return *acc, true }
 
-func stories(size time.Duration, longest int) operatorOf {
+func storiesOp(size time.Duration, longest int) operatorOf {
 	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
-		format := func(key string, w window.Span, s story) string { return fmt.Sprint(key, " ", w.Start, s) }
-		tell := agg.Aggregator[rec, story, story](telling{longest})
+		format := func(key string, w window.Span, s windowStory) string { return fmt.Sprint(key, " ", w.Start, s) }
+		tell := agg.Aggregator[rec, windowStory, windowStory](storyAggregator{longest})
 		return stream.Aggregate(a, "op", window.Tumbling(size), tell, format)
 	}
 }
 
 func TestWindowsOfGoValuesEqualTheStore(t *testing.T) {
-	forSeeds(t, 12, func(t *testing.T, seed uint64) {
+	forFixedSeeds(t, 12, func(t *testing.T, seed uint64) {
 		longest := 500
 		if seed%4 == 0 { // Some accumulators are too large for a table.
 			longest = math.MaxInt
 		}
-		compare(t, seed, stories([]time.Duration{2, 15, 100, 400}[seed/3]*ms, longest), 1, true)
+		compareWithStore(t, seed, storiesOp([]time.Duration{2, 15, 100, 400}[seed/3]*ms, longest), 1, true)
 	})
 }
 
 // withBudget opens the subtask again, without state, in a pool with a budget.
 func (s *subtask) withBudget(bytes int64) *subtask {
-	check(s.t, s.op.Close())
-	check(s.t, s.pool.Close())
+	expect.NoError(s.t, s.op.Close())
+	expect.NoError(s.t, s.pool.Close())
 	s.pool = memory.NewPool(bytes)
 	s.open(nil)
 	return s
@@ -86,13 +87,13 @@ func (s *subtask) outsidePool() int64 {
 
 func TestGoValuesFitWhereEncodedOnesDo(t *testing.T) {
 	const steps = 100
-	add := stories(time.Second, 100)
+	add := storiesOp(time.Second, 100)
 	want := newSubtask(t, add, storeOnly)
 	for step := range int64(steps) {
 		want.push(false, uniqueKeys(step))
 	}
 	budget := want.pool.Reserved() * 21 / 20 // The gaps in a pool depend on the order of its allocations.
-	got := newSubtask(t, add, full).withBudget(budget)
+	got := newSubtask(t, add, fullCheckpoints).withBudget(budget)
 	var peak int64
 	for step := range int64(steps) {
 		got.push(false, uniqueKeys(step))
@@ -113,7 +114,7 @@ func TestGoValuesFitWhereEncodedOnesDo(t *testing.T) {
 
 // The keys take far more than the values. A move has two copies of them, so it must come early enough.
 func TestGoValuesWithLongKeysFitWhereEncodedOnesDo(t *testing.T) {
-	add := stories(time.Second, 1)
+	add := storiesOp(time.Second, 1)
 	fill := func(s *subtask) *subtask {
 		for step := range int64(40) {
 			records := uniqueKeys(step)
@@ -125,14 +126,14 @@ func TestGoValuesWithLongKeysFitWhereEncodedOnesDo(t *testing.T) {
 		return s
 	}
 	want := fill(newSubtask(t, add, storeOnly))
-	got := fill(newSubtask(t, add, full).withBudget(want.pool.Reserved() * 21 / 20))
+	got := fill(newSubtask(t, add, fullCheckpoints).withBudget(want.pool.Reserved() * 21 / 20))
 	got.advance(1000)
 	want.advance(1000)
 	requireSameResults(t, got, want)
 }
 
 func TestWindowsThatNeverFitMoveOnlyOnce(t *testing.T) {
-	s := newSubtask(t, stories(40*ms, 100), full).withBudget(32 << 20)
+	s := newSubtask(t, storiesOp(40*ms, 100), fullCheckpoints).withBudget(32 << 20)
 	for step := range int64(120) {
 		s.push(false, uniqueKeys(step))
 		s.advance(step - 5)
@@ -150,20 +151,20 @@ func TestGoValuesYieldToOtherState(t *testing.T) {
 		"watermark": func(s *subtask) { s.advance(1) },
 		"barrier":   func(s *subtask) { s.checkpoint() },
 	} {
-		s := newSubtask(t, stories(time.Second, 100), full).withBudget(budget)
+		s := newSubtask(t, storiesOp(time.Second, 100), fullCheckpoints).withBudget(budget)
 		s.push(false, uniqueKeys(0))
 		s.advance(0)
 		if s.entries() > 0 || s.outsidePool() < 500*100 {
 			t.Fatalf("%s: the store has %d keys, and the Go values have %d bytes", name, s.entries(), s.outsidePool())
 		}
 		rest := budget - s.pool.Reserved()
-		check(t, s.pool.Charge(rest)) // The values take nothing from other operators, even before this one runs again.
-		check(t, s.pool.Charge(budget/2-rest))
+		expect.NoError(t, s.pool.Charge(rest)) // The values take nothing from other operators, even before this one runs again.
+		expect.NoError(t, s.pool.Charge(budget/2-rest))
 		wake(s)
 		if s.entries() != 500 || s.outsidePool() > 0 {
 			t.Errorf("%s: the store has %d keys, and %d bytes of Go values remain", name, s.entries(), s.outsidePool())
 		}
-		check(t, s.pool.Charge(-budget/2))
+		expect.NoError(t, s.pool.Charge(-budget/2))
 		s.push(false, uniqueKeys(1000))
 		if s.entries() != 500 {
 			t.Errorf("%s: a new window is in the store, although the memory is free again", name)
@@ -172,7 +173,7 @@ func TestGoValuesYieldToOtherState(t *testing.T) {
 }
 
 func TestPendingSnapshotCountsItsGoValues(t *testing.T) {
-	s := newSubtask(t, stories(10*ms, 100), full)
+	s := newSubtask(t, storiesOp(10*ms, 100), fullCheckpoints)
 	s.push(false, uniqueKeys(0))
 	part := s.freeze()
 	s.advance(10)
@@ -187,21 +188,21 @@ func TestPendingSnapshotCountsItsGoValues(t *testing.T) {
 // The table of a window that has fired is spare, but a pending snapshot still reads it.
 func TestMoveKeepsASpareTableForItsSnapshot(t *testing.T) {
 	const budget = 64 << 20
-	s := newSubtask(t, stories(10*ms, 100), full).withBudget(budget)
+	s := newSubtask(t, storiesOp(10*ms, 100), fullCheckpoints).withBudget(budget)
 	s.push(false, uniqueKeys(0))
 	want := s.encode(s.freeze())
 	part := s.freeze()
 	s.advance(10)
-	check(t, s.pool.Charge(budget/2))
+	expect.NoError(t, s.pool.Charge(budget/2))
 	s.advance(11)
-	check(t, s.pool.Charge(-budget/2))
+	expect.NoError(t, s.pool.Charge(-budget/2))
 	if got := s.encode(part); len(want) == 0 || !reflect.DeepEqual(got, want) {
 		t.Error("the move has changed the pending snapshot")
 	}
 }
 
 func TestGoValuesKeepNoBufferOfARecord(t *testing.T) {
-	s := newSubtask(t, stories(10*ms, 20), full)
+	s := newSubtask(t, storiesOp(10*ms, 20), fullCheckpoints)
 	buffer := strings.Repeat("x", 1<<20)
 	alive := weak.Make(unsafe.StringData(buffer))
 	s.push(false, []rec{{Key: "k", Text: buffer}})

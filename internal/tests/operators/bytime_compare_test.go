@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"cmp"
@@ -26,11 +26,9 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-const ms = time.Millisecond
+var allCases = flag.Bool("all", false, "for state by time, run every seed with every setting, and the rescaling also on lsm")
 
-var allCases = flag.Bool("all", false, "run every seed with every setting, and the rescaling also on lsm")
-
-func join(lower, upper time.Duration) operatorOf {
+func intervalJoinOp(lower, upper time.Duration) operatorOf {
 	return func(a, b stream.Keyed[string, rec]) stream.Stream[string] {
 		return stream.IntervalJoin(stream.Connect(a, b), "op", lower, upper, func(a, b rec) string {
 			return fmt.Sprint(a.Key, " ", b.Key, a.N, b.N, len(a.Text), len(b.Text))
@@ -38,26 +36,26 @@ func join(lower, upper time.Duration) operatorOf {
 	}
 }
 
-// digest is an aggregator whose result depends on its first value and on the order of the records.
-type digest struct{}
+// digestAggregator is an aggregator whose result depends on its first value and on the order of the records.
+type digestAggregator struct{}
 
-func (digest) Kind() string                    { return "digest" }
-func (digest) Init(acc *int64)                 { *acc = 7 }
-func (digest) Add(acc *int64, r rec) error     { *acc = *acc*31 + r.N; return nil }
-func (digest) Merge(acc, other *int64) error   { *acc += *other; return nil }
-func (digest) Result(acc *int64) (int64, bool) { return *acc, true }
+func (digestAggregator) Kind() string                    { return "digest" }
+func (digestAggregator) Init(acc *int64)                 { *acc = 7 }
+func (digestAggregator) Add(acc *int64, r rec) error     { *acc = *acc*31 + r.N; return nil }
+func (digestAggregator) Merge(acc, other *int64) error   { *acc += *other; return nil }
+func (digestAggregator) Result(acc *int64) (int64, bool) { return *acc, true }
 
-func tumbling(size time.Duration) operatorOf {
+func tumblingOp(size time.Duration) operatorOf {
 	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
-		return stream.Aggregate(a, "op", window.Tumbling(size), agg.Aggregator[rec, int64, int64](digest{}), func(key string, w window.Span, n int64) string {
+		return stream.Aggregate(a, "op", window.Tumbling(size), agg.Aggregator[rec, int64, int64](digestAggregator{}), func(key string, w window.Span, n int64) string {
 			return fmt.Sprint(key, " ", w.Start, n)
 		})
 	}
 }
 
-func is(rest int64) func(rec) bool { return func(r rec) bool { return r.N%3 == rest } }
+func hasRemainder(rest int64) func(rec) bool { return func(r rec) bool { return r.N%3 == rest } }
 
-func matching(p pattern.Pattern[rec]) operatorOf {
+func patternOp(p pattern.Pattern[rec]) operatorOf {
 	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
 		return stream.Match(a, "op", p, func(key string, m pattern.Match[rec]) string {
 			for _, r := range m.Records {
@@ -110,25 +108,25 @@ func (w *workload) batch() []rec {
 	return records
 }
 
-// compare sends the same random steps to an operator and to one that uses only the store. The first is also
+// compareWithStore sends the same random steps to an operator and to one that uses only the store. The first is also
 // interrupted, restored, and frozen long before its snapshots are encoded.
-func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
-	for _, on := range settings {
-		if on != full && seed != 7 && !*allCases {
+func compareWithStore(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
+	for _, on := range storeSettings {
+		if on != fullCheckpoints && seed != 7 && !*allCases {
 			continue
 		}
-		t.Run(string(on), func(t *testing.T) { compareOn(t, on, seed, add, inputs, sameSnapshots) })
+		t.Run(string(on), func(t *testing.T) { compareWithStoreOn(t, on, seed, add, inputs, sameSnapshots) })
 	}
 }
 
-func compareOn(t *testing.T, on setting, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
+func compareWithStoreOn(t *testing.T, on storeSetting, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
 	w := &workload{Rand: rand.New(rand.NewPCG(seed, 51)), keys: []int{20, 300, 5000}[seed%3]}
 	got, want := newSubtask(t, add, on), newSubtask(t, add, storeOnly)
 	wm := int64(math.MinInt64)
 	var pending []func()
-	other, switches, byTime := newDisturber(got, newSubtask(t, add, full), seed), 0, true
+	other, switches, byTime := newDisturber(got, newSubtask(t, add, fullCheckpoints), seed), 0, true
 	for range 300 {
-		if on != full {
+		if on != fullCheckpoints {
 			other.step()
 		}
 		if got.isByTime() != byTime {
@@ -149,7 +147,7 @@ func compareOn(t *testing.T, on setting, seed uint64, add operatorOf, inputs int
 		case k < 93:
 			before := len(got.results)
 			got.advance(wm)
-			if !slices.IsSortedFunc(got.results[before:], func(a, b result) int { return cmp.Compare(a.at, b.at) }) {
+			if !slices.IsSortedFunc(got.results[before:], func(a, b subtaskResult) int { return cmp.Compare(a.at, b.at) }) {
 				t.Fatalf("the results of an advance are not in time order: %v", got.results[before:])
 			}
 		case k < 96:
@@ -185,7 +183,7 @@ func compareOn(t *testing.T, on setting, seed uint64, add operatorOf, inputs int
 	if got.metrics.Late.Load() != want.metrics.Late.Load() {
 		t.Errorf("%d late records, want %d", got.metrics.Late.Load(), want.metrics.Late.Load())
 	}
-	if on != full && switches < 2 {
+	if on != fullCheckpoints && switches < 2 {
 		t.Errorf("the state has changed its location only %d times", switches)
 	}
 	if left := got.encode(got.freeze()); len(left) > 0 {
@@ -235,7 +233,7 @@ func (d *disturber) step() {
 		s.toggleMemory()
 	case k >= 194:
 		usual := s.setting
-		s.setting = settings[d.IntN(len(settings))]
+		s.setting = storeSettings[d.IntN(len(storeSettings))]
 		s.restore(s.checkpoint())
 		s.setting = usual
 		s.restart(false)
@@ -243,7 +241,7 @@ func (d *disturber) step() {
 }
 
 // finish ends a checkpoint in one of the possible ways. Its files must equal a savepoint of the same moment.
-func (d *disturber) finish(c *taken, want []section) {
+func (d *disturber) finish(c *takenSnapshot, want []section) {
 	if d.IntN(8) == 0 {
 		c.part.Keyed.Release()
 		return
@@ -267,7 +265,8 @@ func withoutTimes(all []section) []section {
 	return all
 }
 
-func forSeeds(t *testing.T, n uint64, test func(t *testing.T, seed uint64)) {
+// forFixedSeeds runs a test for each seed below n. The seed also selects the case, so the flag -seeds does not apply.
+func forFixedSeeds(t *testing.T, n uint64, test func(t *testing.T, seed uint64)) {
 	t.Parallel()
 	for seed := range n {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { test(t, seed) })
@@ -275,15 +274,15 @@ func forSeeds(t *testing.T, n uint64, test func(t *testing.T, seed uint64)) {
 }
 
 func TestJoinLogsEqualTheStore(t *testing.T) {
-	forSeeds(t, 12, func(t *testing.T, seed uint64) {
+	forFixedSeeds(t, 12, func(t *testing.T, seed uint64) {
 		bounds := [][2]time.Duration{{0, 30 * ms}, {-7 * ms, 7 * ms}, {-90 * ms, -80 * ms}, {0, 0}}[seed/3]
-		compare(t, seed, join(bounds[0], bounds[1]), 2, true)
+		compareWithStore(t, seed, intervalJoinOp(bounds[0], bounds[1]), 2, true)
 	})
 }
 
 func TestWindowTablesEqualTheStore(t *testing.T) {
-	forSeeds(t, 12, func(t *testing.T, seed uint64) {
-		compare(t, seed, tumbling([]time.Duration{2, 15, 100, 400}[seed/3]*ms), 1, true)
+	forFixedSeeds(t, 12, func(t *testing.T, seed uint64) {
+		compareWithStore(t, seed, tumblingOp([]time.Duration{2, 15, 100, 400}[seed/3]*ms), 1, true)
 	})
 }
 
@@ -291,19 +290,19 @@ func TestWindowTablesEqualTheStore(t *testing.T) {
 // time out.
 func TestPatternKeysThatGrowAndShrinkSurviveCheckpoints(t *testing.T) {
 	t.Parallel()
-	p := pattern.Begin("a", is(0)).FollowedByAny("b", func(r rec) bool { return r.N%15 == 1 }).Within(40 * ms)
-	for _, on := range settings {
-		t.Run(string(on), func(t *testing.T) { compareOn(t, on, 7, matching(p), 1, false) })
+	p := pattern.Begin("a", hasRemainder(0)).FollowedByAny("b", func(r rec) bool { return r.N%15 == 1 }).Within(40 * ms)
+	for _, on := range storeSettings {
+		t.Run(string(on), func(t *testing.T) { compareWithStoreOn(t, on, 7, patternOp(p), 1, false) })
 	}
 }
 
 func TestPatternQueueEqualsTheStore(t *testing.T) {
-	first := pattern.Begin("a", is(0))
+	first := pattern.Begin("a", hasRemainder(0))
 	patterns := []pattern.Pattern[rec]{
-		first.Next("b", is(1)).Within(25 * ms),
-		first.NotFollowedBy("b", is(1)).Within(5 * ms),
-		first.OneOrMore().Consecutive().FollowedBy("b", is(1)).Within(20 * ms).SkipPastLast(),
-		first.Optional().Next("b", is(1)).Next("c", is(2)).Within(200 * ms),
+		first.Next("b", hasRemainder(1)).Within(25 * ms),
+		first.NotFollowedBy("b", hasRemainder(1)).Within(5 * ms),
+		first.OneOrMore().Consecutive().FollowedBy("b", hasRemainder(1)).Within(20 * ms).SkipPastLast(),
+		first.Optional().Next("b", hasRemainder(1)).Next("c", hasRemainder(2)).Within(200 * ms),
 	}
-	forSeeds(t, 12, func(t *testing.T, seed uint64) { compare(t, seed, matching(patterns[seed/3]), 1, false) })
+	forFixedSeeds(t, 12, func(t *testing.T, seed uint64) { compareWithStore(t, seed, patternOp(patterns[seed/3]), 1, false) })
 }

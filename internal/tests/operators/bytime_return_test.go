@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -29,25 +30,25 @@ func (s *subtask) answerRecall() {
 	s.posted = nil
 	s.budget.Recall()
 	for _, call := range s.posted {
-		check(s.t, call())
+		expect.NoError(s.t, call())
 	}
 }
 
 // usesDisk takes a checkpoint, and reports whether it consists of the files of a tier.
 func (s *subtask) usesDisk() bool { return s.checkpoint().sub.Native != nil }
 
-// collector keeps a key's records in a list and in a map until its timer.
-type collector struct {
+// recordCollector keeps a key's records in a list and in a map until its timer.
+type recordCollector struct {
 	list   state.List[rec]
 	byN    state.Map[int64, string]
 	timers state.Timers
 }
 
-func (c *collector) Process(_ *stream.Ctx[string, string], r rec) error {
+func (c *recordCollector) Process(_ *stream.Ctx[string, string], r rec) error {
 	return errors.Join(c.list.Add(r), c.byN.Put(r.N%200, r.Text), c.timers.SetMillis(r.At/200*200+400))
 }
 
-func (c *collector) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
+func (c *recordCollector) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
 	var ordered, sum int64
 	for r := range c.list.All() {
 		ordered = ordered*31 + r.N
@@ -64,7 +65,8 @@ func (c *collector) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error 
 func TestStateThatReturnsFromTheDiskIsUnchanged(t *testing.T) {
 	t.Parallel()
 	for name, add := range map[string]operatorOf{
-		"join": join(0, 100*ms), "window": tumbling(300 * ms), "pattern": matching(pattern.Begin("a", is(0)).Next("b", is(1)).Within(100 * ms)),
+		"join": intervalJoinOp(0, 100*ms), "window": tumblingOp(300 * ms),
+		"pattern": patternOp(pattern.Begin("a", hasRemainder(0)).Next("b", hasRemainder(1)).Within(100 * ms)),
 		"buffer": func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
 			return stream.Apply(a, "op", window.Sliding(200*ms, 100*ms), func(key string, _ window.Span, all []rec, emit func(string)) error {
 				var digest int64
@@ -76,13 +78,13 @@ func TestStateThatReturnsFromTheDiskIsUnchanged(t *testing.T) {
 			})
 		},
 		"function": func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
-			return stream.Process(a, "op", func(r *state.Registry) *collector {
-				return &collector{state.ListIn[rec](r, "list"), state.MapIn[int64, string](r, "map"), state.EventTimers(r)}
+			return stream.Process(a, "op", func(r *state.Registry) *recordCollector {
+				return &recordCollector{state.ListIn[rec](r, "list"), state.MapIn[int64, string](r, "map"), state.EventTimers(r)}
 			})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, want, reader := newSubtask(t, add, onLSM), newSubtask(t, add, storeOnly), newSubtask(t, add, full)
+			got, want, reader := newSubtask(t, add, onLSM), newSubtask(t, add, storeOnly), newSubtask(t, add, fullCheckpoints)
 			w := &workload{Rand: rand.New(rand.NewPCG(81, 2)), keys: 20_000}
 			steps := func(n int) {
 				for step := range n {
@@ -134,7 +136,7 @@ func TestStateThatReturnsFromTheDiskIsUnchanged(t *testing.T) {
 
 // After a catch-up, and after a restore from the files of a tier, ordinary input brings the state back by time.
 func TestSpeedComesBack(t *testing.T) {
-	forOperators(t, 10*ms, []setting{onLSM}, func(t *testing.T, add operatorOf, on setting) {
+	forOperatorsByTime(t, 10*ms, []storeSetting{onLSM}, func(t *testing.T, add operatorOf, on storeSetting) {
 		for _, restored := range []bool{false, true} {
 			s := newSubtask(t, add, on)
 			s.toggleMemory()

@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"cmp"
@@ -12,11 +12,12 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	sectionfile "github.com/weirstream/weir/internal/testutil/sections"
 )
 
-// taken is the snapshot of a subtask, which is stored as a worker stores it.
-type taken struct {
+// takenSnapshot is the snapshot of a subtask, which is stored as a worker stores it.
+type takenSnapshot struct {
 	of      *subtask
 	barrier stage.Barrier
 	part    stage.Part
@@ -29,26 +30,26 @@ type taken struct {
 }
 
 // take passes a barrier to the operator.
-func (s *subtask) take(kind snapshot.Kind) *taken {
+func (s *subtask) take(kind snapshot.Kind) *takenSnapshot {
 	s.barriers++
-	c := &taken{of: s, barrier: stage.Barrier{ID: s.barriers, Kind: kind}, uploads: s.uploads, files: map[string]snapshot.File{}}
+	c := &takenSnapshot{of: s, barrier: stage.Barrier{ID: s.barriers, Kind: kind}, uploads: s.uploads, files: map[string]snapshot.File{}}
 	var err error
 	c.part, err = s.op.Snapshot(&c.barrier)
-	check(s.t, err)
+	expect.NoError(s.t, err)
 	s.t.Cleanup(c.part.Keyed.Release)
-	check(s.t, c.part.Keyed.FlushDirty(kind != snapshot.Savepoint))
+	expect.NoError(s.t, c.part.Keyed.FlushDirty(kind != snapshot.Savepoint))
 	return c
 }
 
-func (c *taken) dir() string { return snapshot.CheckpointDir("job", c.barrier.ID) }
+func (c *takenSnapshot) dir() string { return snapshot.CheckpointDir("job", c.barrier.ID) }
 
 // write stores a checkpoint, and releases its state.
-func (c *taken) write() *taken {
-	check(c.of.t, c.store())
+func (c *takenSnapshot) write() *takenSnapshot {
+	expect.NoError(c.of.t, c.store())
 	return c
 }
 
-func (c *taken) store() error {
+func (c *takenSnapshot) store() error {
 	s := c.of
 	defer c.part.Keyed.Release()
 	up := c.uploads.Begin(c.barrier.ID, s.blobs, c.dir(), true)
@@ -68,22 +69,22 @@ func (c *taken) store() error {
 }
 
 // complete lets later checkpoints refer to the files.
-func (c *taken) complete() *taken {
+func (c *takenSnapshot) complete() *takenSnapshot {
 	c.uploads.Complete(c.barrier.ID)
 	return c
 }
 
-func (s *subtask) checkpoint() *taken { return s.take(snapshot.Checkpoint).write().complete() }
+func (s *subtask) checkpoint() *takenSnapshot { return s.take(snapshot.Checkpoint).write().complete() }
 
 // database returns the files of a snapshot that is stored as those of a tier.
-func (c *taken) database() *lsm.Stored {
+func (c *takenSnapshot) database() *lsm.Stored {
 	stored, err := lsm.NewStored(c.of.blobs, c.dir(), c.sub.Native, c.files, c.part.Keyed.Groups())
-	check(c.of.t, err)
+	expect.NoError(c.of.t, err)
 	return stored
 }
 
 // load passes the state in some key groups to a loader.
-func (c *taken) load(groups keygroup.Range, to snapshot.Loader) error {
+func (c *takenSnapshot) load(groups keygroup.Range, to snapshot.Loader) error {
 	t, keyed := c.of.t, c.part.Keyed
 	op := &snapshot.Operator{ID: "op", States: keyed.States(), KeyFormat: new(keyed.KeyFormat()), MaxParallelism: c.of.groups}
 	groups = groups.Intersect(keyed.Groups())
@@ -91,7 +92,7 @@ func (c *taken) load(groups keygroup.Range, to snapshot.Loader) error {
 	case groups.Len() == 0:
 	case c.sub.Native != nil:
 		v, err := lsm.OpenSnapshot(t.Context(), c.database())
-		check(t, err)
+		expect.NoError(t, err)
 		return cmp.Or(v.Load(groups, op, c.sub.Native.States, to), v.Close())
 	case c.sub.File != "":
 		var files []snapshot.File
@@ -99,7 +100,7 @@ func (c *taken) load(groups keygroup.Range, to snapshot.Loader) error {
 			files = append(files, c.files[name])
 		}
 		chain, err := snapshot.OpenChain(t.Context(), c.of.blobs, c.dir(), files, groups)
-		check(t, err)
+		expect.NoError(t, err)
 		return chain.LoadRange(t.Context(), groups, op, to)
 	}
 	var all []sectionfile.Section
@@ -111,7 +112,7 @@ func (c *taken) load(groups keygroup.Range, to snapshot.Loader) error {
 
 // restore replaces the operator with one that has restored the snapshots of all subtasks, which have the
 // same watermark. From its own snapshot, a subtask also reuses the files.
-func (s *subtask) restore(all ...*taken) {
+func (s *subtask) restore(all ...*takenSnapshot) {
 	first := all[0]
 	from := &stage.Restore{States: first.part.Keyed.States(), KeyFormat: first.part.Keyed.KeyFormat(), Watermark: first.part.Watermark, MaxEventTime: new(int64(math.MinInt64))}
 	if first.part.Expiry != nil {
@@ -136,7 +137,7 @@ func (s *subtask) restore(all ...*taken) {
 			s.database = first.database()
 		}
 	}
-	check(s.t, s.op.Close())
+	expect.NoError(s.t, s.op.Close())
 	s.open(from)
 }
 

@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // A backlog of backlogSteps has 60,000 records, which would take about four times restoreBudget in the store.
@@ -21,7 +22,7 @@ const restoreBudget, backlogSteps = 4 << 20, 120
 
 // newBacklog returns a join in memory whose second input is ahead.
 func newBacklog(t *testing.T, groups int) *subtask {
-	s := newSubtaskAt(t, join(0, time.Second), incremental, 0, 1, groups)
+	s := newSubtaskAt(t, intervalJoinOp(0, time.Second), incrementalCheckpoints, 0, 1, groups)
 	for step := range int64(backlogSteps) {
 		s.push(true, uniqueKeys(step))
 	}
@@ -51,13 +52,13 @@ func TestRestoredJoinStaysByTime(t *testing.T) {
 	t.Parallel()
 	for _, groups := range []int{2, 128} {
 		want := newBacklog(t, groups)
-		stored := []*taken{want.checkpoint()}
+		stored := []*takenSnapshot{want.checkpoint()}
 		want.catchUp(0, backlogSteps)
 		for _, parallelism := range []int{2, 1} {
 			var all subtask
-			var next []*taken
+			var next []*takenSnapshot
 			for index := range parallelism {
-				s := newRestoring(t, join(0, time.Second), index, parallelism, groups)
+				s := newRestoring(t, intervalJoinOp(0, time.Second), index, parallelism, groups)
 				s.restore(stored...)
 				next = append(next, s.checkpoint()) // No record has arrived yet.
 				restored := s.spilledRecords()
@@ -99,7 +100,7 @@ func TestRestoredFilesMoveToTheStore(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newRestoring(t, join(0, time.Second), 0, 1, 16)
+			s := newRestoring(t, intervalJoinOp(0, time.Second), 0, 1, 16)
 			restore(s)
 			if s.isByTime() || len(s.runFiles()) > 0 {
 				t.Errorf("%d records are in files", s.spilledRecords())
@@ -117,7 +118,7 @@ func TestRestoredFilesExpireAsTheStoreDoes(t *testing.T) {
 	const wm = 1
 	for _, change := range []string{"none", "overdue timers", "lower watermark", "other bounds"} {
 		t.Run(change, func(t *testing.T) {
-			add := join(0, time.Second)
+			add := intervalJoinOp(0, time.Second)
 			old := newBacklog(t, 4)
 			old.restart(false) // The keys now have timers.
 			old.op.(stage.Interruptible).Announce(wm)
@@ -133,9 +134,9 @@ func TestRestoredFilesExpireAsTheStoreDoes(t *testing.T) {
 			if change == "lower watermark" {
 				stored.part.Watermark = nil
 			} else if change == "other bounds" {
-				add = join(-5*ms, 10*ms)
+				add = intervalJoinOp(-5*ms, 10*ms)
 			}
-			got, want := newRestoring(t, add, 0, 1, 4), newSubtaskAt(t, add, full, 0, 1, 4)
+			got, want := newRestoring(t, add, 0, 1, 4), newSubtaskAt(t, add, fullCheckpoints, 0, 1, 4)
 			for _, s := range []*subtask{got, want} {
 				s.restore(stored)
 				s.advance(wm)
@@ -172,7 +173,7 @@ func TestFullDiskFailsTheRestore(t *testing.T) {
 	stored := s.checkpoint()
 	s.onOpen = func(err error) { requireDiskError(t, err, "free space on that disk") }
 	s.restore(stored)
-	check(t, first.Close())
+	expect.NoError(t, first.Close())
 	if files := s.runFiles(); len(files) > 0 {
 		t.Errorf("the files %v remain", files)
 	}

@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"errors"
@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // newSpilling returns a subtask on lsm with a budget of its own.
@@ -36,7 +37,7 @@ func (s *subtask) spilledRecords() int { return s.op.(operator.Spiller).SpilledR
 // runFiles returns the paths of the files with spilled records.
 func (s *subtask) runFiles() []string {
 	paths, err := filepath.Glob(filepath.Join(s.disk.Dir(), "*.records"))
-	check(s.t, err)
+	expect.NoError(s.t, err)
 	return paths
 }
 
@@ -49,9 +50,9 @@ func requireSameSnapshots(t *testing.T, got, want []section) {
 
 // One input runs far ahead, with keys that repeat, collide and crowd, while snapshots are pending.
 func TestSpilledJoinEqualsTheStore(t *testing.T) {
-	forSeeds(t, 4, func(t *testing.T, seed uint64) {
+	forFixedSeeds(t, 4, func(t *testing.T, seed uint64) {
 		const lead = 700
-		add := join(-20*ms, 30*ms)
+		add := intervalJoinOp(-20*ms, 30*ms)
 		got, want := newSpilling(t, add, 3<<20), newSubtask(t, add, storeOnly)
 		w := &workload{Rand: rand.New(rand.NewPCG(seed, 81)), keys: 30_000}
 		batch := func(ahead int64) []rec {
@@ -109,7 +110,7 @@ func TestSpilledJoinEqualsTheStore(t *testing.T) {
 func TestJoinFarAboveItsBudgetStaysByTime(t *testing.T) {
 	t.Parallel()
 	const budget, steps = 4 << 20, 600
-	s := newSpilling(t, join(0, time.Second), budget)
+	s := newSpilling(t, intervalJoinOp(0, time.Second), budget)
 	var peak int64
 	files := 0
 	for step := range int64(steps) {
@@ -134,8 +135,8 @@ func TestJoinFarAboveItsBudgetStaysByTime(t *testing.T) {
 func TestFilesAtTheirBoundMoveToTheStore(t *testing.T) {
 	t.Parallel()
 	const budget, steps = 4 << 20, 150
-	add := join(0, time.Second)
-	got, want := newSubtaskAt(t, add, onLSM, 0, 1, 128), newSubtaskAt(t, add, full, 0, 1, 128)
+	add := intervalJoinOp(0, time.Second)
+	got, want := newSubtaskAt(t, add, onLSM, 0, 1, 128), newSubtaskAt(t, add, fullCheckpoints, 0, 1, 128)
 	got.budget, got.maxSpilled = memory.NewBudget(budget, 1), budget
 	got.restart(false)
 	for step := range int64(steps) {
@@ -149,7 +150,7 @@ func TestFilesAtTheirBoundMoveToTheStore(t *testing.T) {
 			continue
 		}
 		tables, err := filepath.Glob(filepath.Join(got.disk.Dir(), "*", "*.sst"))
-		check(t, err)
+		expect.NoError(t, err)
 		if len(tables) != 1 || got.entries() > 1000 {
 			t.Errorf("the move has left %d tables and %d cached keys, want one bulk load", len(tables), got.entries())
 		}
@@ -176,7 +177,7 @@ func TestFilesAtTheirBoundMoveToTheStore(t *testing.T) {
 // fillFiles returns a subtask that has written files, and the function that asks for all their records.
 func fillFiles(t *testing.T) (s *subtask, readAll func() error) {
 	const steps = 40
-	s = newSpilling(t, join(0, time.Second), 1<<20)
+	s = newSpilling(t, intervalJoinOp(0, time.Second), 1<<20)
 	for step := range int64(steps) {
 		s.push(true, uniqueKeys(step))
 	}
@@ -208,12 +209,12 @@ func TestDamagedFileFailsTheSubtaskAndItsCheckpoint(t *testing.T) {
 		},
 	} {
 		s, readAll := fillFiles(t)
-		check(t, damage(s.runFiles()[0]))
+		expect.NoError(t, damage(s.runFiles()[0]))
 		requireDiskError(t, s.take(snapshot.Checkpoint).store(), cause)
 		requireDiskError(t, readAll(), cause)
 
 		s, _ = fillFiles(t)
-		check(t, damage(s.runFiles()[0]))
+		expect.NoError(t, damage(s.runFiles()[0]))
 		s.toggleMemory() // The files move to the store.
 		requireDiskError(t, s.tryPush(true, uniqueKeys(100)), cause)
 	}
@@ -226,7 +227,7 @@ func TestRemovedDirectoryFailsTheSubtaskAndSpoilsNoCheckpoint(t *testing.T) {
 	if err := os.RemoveAll(s.disk.Dir()); err != nil {
 		t.Skip("this system does not remove open files:", err)
 	}
-	reader := newSubtask(t, join(0, time.Second), full)
+	reader := newSubtask(t, intervalJoinOp(0, time.Second), fullCheckpoints)
 	reader.restore(s.checkpoint())
 	requireSameSnapshots(t, reader.encode(reader.freeze()), want)
 	requireDiskError(t, readAll(), "no such file")
@@ -248,11 +249,11 @@ func (fs fullFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) 
 }
 
 func TestFullDiskFailsTheSubtask(t *testing.T) {
-	s := newSpilling(t, join(0, time.Second), 1<<20)
+	s := newSpilling(t, intervalJoinOp(0, time.Second), 1<<20)
 	first := s.disk
 	s.openDisk(fullFS{vfs.Default})
 	s.restart(false)
-	check(t, first.Close())
+	expect.NoError(t, first.Close())
 	var err error
 	for step := int64(0); step < math.MaxInt8 && err == nil; step++ {
 		err = s.tryPush(true, uniqueKeys(step))
@@ -267,8 +268,8 @@ func TestFullDiskFailsTheSubtask(t *testing.T) {
 func TestExpiredRecordsLeaveTheFiles(t *testing.T) {
 	t.Parallel()
 	const steps, later, period = 150, 1_000_000, 1000
-	add := join(0, time.Second)
-	got, want := newSpilling(t, add, 4<<20), newSubtask(t, add, full)
+	add := intervalJoinOp(0, time.Second)
+	got, want := newSpilling(t, add, 4<<20), newSubtask(t, add, fullCheckpoints)
 	for _, s := range []*subtask{got, want} {
 		for step := range int64(steps) {
 			records := uniqueKeys(step)
@@ -281,7 +282,7 @@ func TestExpiredRecordsLeaveTheFiles(t *testing.T) {
 		if n := got.spilledRecords(); n < steps*500/4 {
 			t.Fatalf("the files have only %d records before they are due", n)
 		}
-		check(t, got.op.(operator.Spiller).RewriteFiles(now, period))
+		expect.NoError(t, got.op.(operator.Spiller).RewriteFiles(now, period))
 	}
 	if n := got.spilledRecords(); n == 0 || n > steps {
 		t.Errorf("the files have %d records, of which at most %d are live", n, steps)

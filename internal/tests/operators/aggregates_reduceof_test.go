@@ -1,6 +1,6 @@
 //go:build long
 
-package aggregates
+package operators
 
 import (
 	"fmt"
@@ -62,13 +62,13 @@ var prices = func() (all [1000]*big.Int) {
 	return all
 }()
 
-func (b bid) bigPrice() *big.Int    { return prices[b.Price] }
-func (b bid) decimalPrice() decimal { return decimal{b.bigPrice()} }
-func (b bid) thirds() *big.Rat      { return big.NewRat(b.Price, 3) }
-func (b bid) note() string          { return b.Note }
-func (b bid) isDear() bool          { return b.Price >= 800 }
+func (b rec) bigPrice() *big.Int    { return prices[b.N] }
+func (b rec) decimalPrice() decimal { return decimal{b.bigPrice()} }
+func (b rec) thirds() *big.Rat      { return big.NewRat(b.N, 3) }
+func (b rec) note() string          { return b.Text }
+func (b rec) isDear() bool          { return b.N >= 800 }
 
-func least(a, b string) string { return min(a, b) }
+func leastText(a, b string) string { return min(a, b) }
 
 func TestReduceOfEqualsTheModel(t *testing.T) {
 	t.Parallel()
@@ -78,35 +78,35 @@ func TestReduceOfEqualsTheModel(t *testing.T) {
 		Small  smallDecimal
 		Both   agg.Both[string, *big.Int]
 	}
-	small := func(b bid) smallDecimal { return smallDecimal{2, b.Price} }
+	small := func(b rec) smallDecimal { return smallDecimal{2, b.N} }
 	addSmall := func(a, b smallDecimal) smallDecimal { return smallDecimal{a.scale, a.units + b.units} }
-	sum := agg.ReduceOf(bid.bigPrice, addInPlace)
+	sum := agg.ReduceOf(rec.bigPrice, addInPlace)
 	fields := agg.Fields(
-		agg.Into(func(s *totals) **big.Rat { return &s.Thirds }, agg.ReduceOf(bid.thirds, func(a, b *big.Rat) *big.Rat { return a.Add(a, b) })),
-		agg.IntoPointer(func(s *totals) **decimal { return &s.Dear }, agg.Filter(agg.ReduceOf(bid.decimalPrice, decimal.add), bid.isDear)),
+		agg.Into(func(s *totals) **big.Rat { return &s.Thirds }, agg.ReduceOf(rec.thirds, func(a, b *big.Rat) *big.Rat { return a.Add(a, b) })),
+		agg.IntoPointer(func(s *totals) **decimal { return &s.Dear }, agg.Filter(agg.ReduceOf(rec.decimalPrice, decimal.add), rec.isDear)),
 		agg.Into(func(s *totals) *smallDecimal { return &s.Small }, agg.ReduceOf(small, addSmall)),
-		agg.Into(func(s *totals) *agg.Both[string, *big.Int] { return &s.Both }, agg.Pair(agg.ReduceOf(bid.note, least), sum)))
+		agg.Into(func(s *totals) *agg.Both[string, *big.Int] { return &s.Both }, agg.Pair(agg.ReduceOf(rec.note, leastText), sum)))
 	describe := func(s totals) string {
 		return fmt.Sprintln(s.Thirds, s.Dear, s.Small, s.Both.First, s.Both.Second)
 	}
-	model := func(all []bid) (s totals) {
+	model := func(all []rec) (s totals) {
 		var total, dear int64
-		s.Both.First = all[0].Note
+		s.Both.First = all[0].Text
 		for _, b := range all {
-			total += b.Price
-			s.Both.First = min(s.Both.First, b.Note)
+			total += b.N
+			s.Both.First = min(s.Both.First, b.Text)
 			if b.isDear() {
-				dear += b.Price
+				dear += b.N
 				s.Dear = &decimal{big.NewInt(dear)}
 			}
 		}
 		s.Thirds, s.Small, s.Both.Second = big.NewRat(total, 3), smallDecimal{2, total}, big.NewInt(total)
 		return s
 	}
-	byModel := func(text func(totals) string) func(bids) bids {
-		return everyAggregate(agg.Collect(func(b bid) bid { return b }), func(all []bid) string { return text(model(all)) })
+	byModel := func(text func(totals) string) func(recs) recs {
+		return everyAggregate(agg.Collect(func(b rec) rec { return b }), func(all []rec) string { return text(model(all)) })
 	}
-	for name, jobs := range map[string][2]func(bids) bids{
+	for name, jobs := range map[string][2]func(recs) recs{
 		"alone":  {everyAggregate(sum, (*big.Int).String), byModel(func(s totals) string { return s.Both.Second.String() })},
 		"nested": {everyAggregate(fields, describe), byModel(describe)},
 	} {
@@ -116,10 +116,10 @@ func TestReduceOfEqualsTheModel(t *testing.T) {
 
 // summer emits the result of an aggregating state after each record.
 type summer struct {
-	sum state.Aggregating[bid, agg.Folded[*big.Int], *big.Int]
+	sum state.Aggregating[rec, agg.Folded[*big.Int], *big.Int]
 }
 
-func (s *summer) Process(c *stream.Ctx[string, *big.Int], b bid) error {
+func (s *summer) Process(c *stream.Ctx[string, *big.Int], b rec) error {
 	if err := s.sum.Add(b); err != nil {
 		return err
 	}
@@ -132,16 +132,16 @@ func (s *summer) Process(c *stream.Ctx[string, *big.Int], b bid) error {
 func TestReduceOfChangesNoRecordAndNoResult(t *testing.T) {
 	t.Parallel()
 	type sums = stream.Stream[*big.Int]
-	sum := agg.ReduceOf(bid.bigPrice, addInPlace)
-	windows := func(w window.Assigner, opts ...stream.Option) func(bids) sums {
-		return func(in bids) sums {
+	sum := agg.ReduceOf(rec.bigPrice, addInPlace)
+	windows := func(w window.Assigner, opts ...stream.Option) func(recs) sums {
+		return func(in recs) sums {
 			return stream.Aggregate(byKey(in), "op", w, sum, func(_ string, _ window.Span, n *big.Int) *big.Int { return n }, opts...)
 		}
 	}
 	const ms = time.Millisecond
 	each := stream.Trigger(window.CountTrigger(1))
 	for name, c := range map[string]struct {
-		job  func(bids) sums
+		job  func(recs) sums
 		want string
 	}{
 		"sliding":       {windows(window.Sliding(2*ms, ms)), "[1 3 6 4]"},
@@ -150,16 +150,16 @@ func TestReduceOfChangesNoRecordAndNoResult(t *testing.T) {
 		"sessions":      {windows(window.Session(5*ms), each), "[1 3 7]"},
 		"global":        {windows(window.Global(), each), "[1 3 7]"},
 		"sliding count": {windows(window.SlidingCount(2, 1)), "[1 3 6]"},
-		"running": {func(in bids) sums {
+		"running": {func(in recs) sums {
 			return stream.RunningAggregate(byKey(in), "op", sum, func(_ string, n *big.Int) *big.Int { return n })
 		}, "[1 3 7]"},
-		"state": {func(in bids) sums {
+		"state": {func(in recs) sums {
 			return stream.Process(byKey(in), "op", func(r *state.Registry) *summer { return &summer{state.AggregatingIn(r, "sum", sum)} })
 		}, "[1 3 7]"},
 	} {
 		h := streamtest.New(t, c.job)
 		for i := range int64(3) {
-			h.PushAt(time.UnixMilli(i), bid{Price: 1 << i})
+			h.PushAt(time.UnixMilli(i), rec{N: 1 << i})
 		}
 		h.End()
 		if got := fmt.Sprint(h.Take()); got != c.want {
@@ -173,66 +173,66 @@ func TestReduceOfChangesNoRecordAndNoResult(t *testing.T) {
 
 func TestReduceOfFollowsTheDeletionOfRows(t *testing.T) {
 	t.Parallel()
-	h := streamtest.New(t, func(in bids) bids {
-		rows := table.Latest(stream.KeyBy(in, bid.note), "rows", stream.DeleteWhen(func(b bid) bool { return b.Price == 0 }))
-		sums := table.GroupBy(rows, "sums", func(b bid) string { return b.Key }, agg.ReduceOf(bid.bigPrice, addInPlace))
-		return stream.Map(table.Changes(sums, "changes"), func(c table.Change[string, *big.Int]) bid {
+	h := streamtest.New(t, func(in recs) recs {
+		rows := table.Latest(stream.KeyBy(in, rec.note), "rows", stream.DeleteWhen(func(b rec) bool { return b.N == 0 }))
+		sums := table.GroupBy(rows, "sums", func(b rec) string { return b.Key }, agg.ReduceOf(rec.bigPrice, addInPlace))
+		return stream.Map(table.Changes(sums, "changes"), func(c table.Change[string, *big.Int]) rec {
 			if c.New == nil {
-				return bid{Note: "deleted"}
+				return rec{Text: "deleted"}
 			}
-			return bid{Price: (*c.New).Int64()}
+			return rec{N: (*c.New).Int64()}
 		})
 	})
 	const rows = 200 // The group needs a tree of partial results.
 	var total int64
 	for price := int64(1); price <= rows; price++ {
 		total += price
-		h.Push(bid{Note: fmt.Sprint(price), Price: price})
-		h.Expect(bid{Price: total})
+		h.Push(rec{Text: fmt.Sprint(price), N: price})
+		h.Expect(rec{N: total})
 	}
 	h = h.Restore(h.Snapshot(), streamtest.Backend(stream.LSM))
 	for price := int64(1); price < rows; price++ {
 		total -= price
-		h.Push(bid{Note: fmt.Sprint(price)})
-		h.Expect(bid{Price: total})
+		h.Push(rec{Text: fmt.Sprint(price)})
+		h.Expect(rec{N: total})
 	}
-	h.Push(bid{Note: fmt.Sprint(rows)})
-	h.Expect(bid{Note: "deleted"})
+	h.Push(rec{Text: fmt.Sprint(rows)})
+	h.Expect(rec{Text: "deleted"})
 }
 
 // hourlyText returns a job that emits the result of each hour as a note.
-func hourlyText[Acc, R any](a agg.Aggregator[bid, Acc, R], opts ...stream.Option) func(bids) bids {
-	return func(in bids) bids {
-		text := func(_ string, _ window.Span, r R) bid { return bid{Note: fmt.Sprint(r)} }
+func hourlyText[Acc, R any](a agg.Aggregator[rec, Acc, R], opts ...stream.Option) func(recs) recs {
+	return func(in recs) recs {
+		text := func(_ string, _ window.Span, r R) rec { return rec{Text: fmt.Sprint(r)} }
 		return stream.Aggregate(byKey(in), "hourly", window.Tumbling(time.Hour), a, text, opts...)
 	}
 }
 
 func TestReduceOfOfAnotherTypeNeedsAMigration(t *testing.T) {
 	t.Parallel()
-	sum := agg.ReduceOf(bid.bigPrice, addInPlace)
+	sum := agg.ReduceOf(rec.bigPrice, addInPlace)
 	for _, c := range []struct {
-		before    func(bids) bids
+		before    func(recs) recs
 		migration stream.Option
 	}{
-		{hourlyText(agg.Sum(bid.amount)), stream.MigrateAccumulator(func(n int64) (agg.Folded[*big.Int], error) {
+		{hourlyText(agg.Sum(rec.n)), stream.MigrateAccumulator(func(n int64) (agg.Folded[*big.Int], error) {
 			return agg.Folded[*big.Int]{Value: big.NewInt(n), Seen: true}, nil
 		})},
-		{hourlyText(agg.ReduceOf(bid.amount, addIntegers)), stream.MigrateAccumulator(func(f agg.Folded[int64]) (agg.Folded[*big.Int], error) {
+		{hourlyText(agg.ReduceOf(rec.n, addIntegers)), stream.MigrateAccumulator(func(f agg.Folded[int64]) (agg.Folded[*big.Int], error) {
 			return agg.Folded[*big.Int]{Value: big.NewInt(f.Value), Seen: f.Seen}, nil
 		})},
 	} {
 		h := streamtest.New(t, c.before)
-		h.PushAt(time.UnixMilli(1), bid{Price: 5})
+		h.PushAt(time.UnixMilli(1), rec{N: 5})
 		stored := h.Snapshot()
 
 		h = streamtest.New(t, hourlyText(sum))
 		expect.Error(t, h.Try(func() { h.Restore(stored) }), "MigrateAccumulator")
 
 		h = streamtest.New(t, hourlyText(sum, c.migration)).Restore(stored)
-		h.PushAt(time.UnixMilli(2), bid{Price: 2})
+		h.PushAt(time.UnixMilli(2), rec{N: 2})
 		h.End()
-		h.Expect(bid{Note: "7"})
+		h.Expect(rec{Text: "7"})
 	}
 }
 
@@ -242,23 +242,23 @@ func addIntegers(a, b int64) int64 { return a + b }
 func BenchmarkReduceOf(b *testing.B) {
 	for _, c := range []struct {
 		name string
-		job  func(bids) bids
+		job  func(recs) recs
 	}{
-		{"Sum", hourlyText(agg.Sum(bid.amount))},
-		{"int64", hourlyText(agg.ReduceOf(bid.amount, addIntegers))},
-		{"string", hourlyText(agg.ReduceOf(bid.note, least))},
-		{"big.Int", hourlyText(agg.ReduceOf(bid.bigPrice, addInPlace))},
-		{"decimal", hourlyText(agg.ReduceOf(bid.decimalPrice, decimal.add))},
+		{"Sum", hourlyText(agg.Sum(rec.n))},
+		{"int64", hourlyText(agg.ReduceOf(rec.n, addIntegers))},
+		{"string", hourlyText(agg.ReduceOf(rec.note, leastText))},
+		{"big.Int", hourlyText(agg.ReduceOf(rec.bigPrice, addInPlace))},
+		{"decimal", hourlyText(agg.ReduceOf(rec.decimalPrice, decimal.add))},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			cycle := make([]jobtest.Item[bid], 10_000)
+			cycle := make([]jobtest.Item[rec], 10_000)
 			for i := range cycle {
-				cycle[i] = jobtest.R(bid{Key: fmt.Sprint("key-", i), Price: int64(i % len(prices)), Note: "a note"}, 0)
+				cycle[i] = jobtest.R(rec{Key: fmt.Sprint("key-", i), N: int64(i % len(prices)), Text: "a note"}, 0)
 			}
 			in := slices.Repeat(cycle, b.N/len(cycle)+1)[:b.N]
 			b.ReportAllocs()
 			b.ResetTimer()
-			jobtest.Run(b, local.Options{}, func(j *stream.Job) { stream.To(c.job(jobtest.Script(j, "in", in...)), "out", collect.New[bid]()) })
+			jobtest.Run(b, local.Options{}, func(j *stream.Job) { stream.To(c.job(jobtest.Script(j, "in", in...)), "out", collect.New[rec]()) })
 		})
 	}
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"fmt"
@@ -16,11 +16,11 @@ import (
 	"github.com/weirstream/weir/pattern"
 )
 
-// forOperators runs a test for each operator whose state lasts for a time, and each of some settings.
-func forOperators(t *testing.T, lasts time.Duration, settings []setting, test func(t *testing.T, add operatorOf, on setting)) {
+// forOperatorsByTime runs a test for each operator whose state lasts for a time, and each of some settings.
+func forOperatorsByTime(t *testing.T, lasts time.Duration, settings []storeSetting, test func(t *testing.T, add operatorOf, on storeSetting)) {
 	t.Parallel()
 	for name, add := range map[string]operatorOf{
-		"join": join(0, lasts), "window": tumbling(lasts), "pattern": matching(pattern.Begin("a", is(0)).Next("b", is(1)).Within(lasts)),
+		"join": intervalJoinOp(0, lasts), "window": tumblingOp(lasts), "pattern": patternOp(pattern.Begin("a", hasRemainder(0)).Next("b", hasRemainder(1)).Within(lasts)),
 	} {
 		for _, on := range settings {
 			t.Run(fmt.Sprint(name, " ", on), func(t *testing.T) { test(t, add, on) })
@@ -29,7 +29,7 @@ func forOperators(t *testing.T, lasts time.Duration, settings []setting, test fu
 }
 
 func TestUsualKeysNeedNoEntry(t *testing.T) {
-	forOperators(t, 10*ms, settings, func(t *testing.T, add operatorOf, on setting) {
+	forOperatorsByTime(t, 10*ms, storeSettings, func(t *testing.T, add operatorOf, on storeSetting) {
 		s := newSubtask(t, add, on)
 		for step := range int64(50) {
 			s.push(false, uniqueKeys(step))
@@ -45,7 +45,7 @@ func TestUsualKeysNeedNoEntry(t *testing.T) {
 }
 
 func TestSlowStateHasSmallCheckpoints(t *testing.T) {
-	forOperators(t, time.Hour, settings[1:], func(t *testing.T, add operatorOf, on setting) {
+	forOperatorsByTime(t, time.Hour, storeSettings[1:], func(t *testing.T, add operatorOf, on storeSetting) {
 		s := newSubtask(t, add, on)
 		for step := range int64(40) {
 			s.push(false, uniqueKeys(step))
@@ -76,8 +76,8 @@ func TestBusyKeysDoNotHideSlowState(t *testing.T) {
 		add        operatorOf
 		idle, busy func(step int64) []rec
 	}{
-		"many idle keys": {tumbling(time.Hour), uniqueKeys, func(int64) []rec { return slices.Repeat(uniqueKeys(0)[:10], 4000) }},
-		"a large idle key": {join(0, time.Hour), func(step int64) []rec {
+		"many idle keys": {tumblingOp(time.Hour), uniqueKeys, func(int64) []rec { return slices.Repeat(uniqueKeys(0)[:10], 4000) }},
+		"a large idle key": {intervalJoinOp(0, time.Hour), func(step int64) []rec {
 			records := uniqueKeys(step)
 			for i := range records {
 				records[i].Key = "large"
@@ -85,7 +85,7 @@ func TestBusyKeysDoNotHideSlowState(t *testing.T) {
 			return records
 		}, func(step int64) []rec { return uniqueKeys(step)[:50] }},
 	} {
-		s := newSubtask(t, c.add, incremental)
+		s := newSubtask(t, c.add, incrementalCheckpoints)
 		for step := range int64(40) {
 			s.push(false, c.idle(step))
 		}
@@ -102,8 +102,8 @@ func TestBusyKeysDoNotHideSlowState(t *testing.T) {
 
 func TestLSMBoundsTheMemoryOfStateByTime(t *testing.T) {
 	const budget, steps = 1 << 20, 100
-	forOperators(t, time.Hour, []setting{onLSM}, func(t *testing.T, add operatorOf, on setting) {
-		got, want := newSubtaskAt(t, add, on, 0, 1, 16), newSubtask(t, add, full)
+	forOperatorsByTime(t, time.Hour, []storeSetting{onLSM}, func(t *testing.T, add operatorOf, on storeSetting) {
+		got, want := newSubtaskAt(t, add, on, 0, 1, 16), newSubtask(t, add, fullCheckpoints)
 		got.budget = memory.NewBudget(budget, 1)
 		got.restart(false)
 		var peak, byTime int64
@@ -136,15 +136,15 @@ func TestLSMBoundsTheMemoryOfStateByTime(t *testing.T) {
 // The subtasks choose independently, so a new subtask restores bases, deltas and files of tiers together.
 func TestRescalingOfSubtasksThatHaveChosenDifferently(t *testing.T) {
 	const keyGroups = 32
-	chosen := []setting{incremental}
+	chosen := []storeSetting{incrementalCheckpoints}
 	if *allCases {
 		chosen = append(chosen, onLSM)
 	}
-	forOperators(t, 60*ms, chosen, func(t *testing.T, add operatorOf, on setting) {
+	forOperatorsByTime(t, 60*ms, chosen, func(t *testing.T, add operatorOf, on storeSetting) {
 		w := &workload{Rand: rand.New(rand.NewPCG(16, 51)), keys: 300}
 		hasher, _ := keygroup.NewHasher[string]()
 		got, want := new(subtask), newSubtask(t, add, storeOnly)
-		var last []*taken
+		var last []*takenSnapshot
 		mixed := false
 		for _, parallelism := range []int{16, 3, 16, 1} {
 			tasks := make([]*subtask, parallelism)

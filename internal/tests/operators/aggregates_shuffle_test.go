@@ -1,6 +1,6 @@
 //go:build long
 
-package aggregates
+package operators
 
 import (
 	"context"
@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/host/remote"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/runner/embedded"
@@ -30,23 +31,23 @@ import (
 
 const badPrice = -1
 
-func checkedPrice(b bid) int64 {
-	if b.Price == badPrice {
+func checkedPrice(b rec) int64 {
+	if b.N == badPrice {
 		panic("bad price")
 	}
-	return b.Price
+	return b.N
 }
 
-// declared is an aggregator of a user. It counts its merges.
-type declared[Acc, Out any] struct {
-	agg.Aggregator[bid, Acc, Out]
+// declaredAggregator is an aggregator of a user. It counts its merges.
+type declaredAggregator[Acc, Out any] struct {
+	agg.Aggregator[rec, Acc, Out]
 	commutative bool
 	merges      *atomic.Int64
 }
 
-func (d declared[Acc, Out]) Commutative() bool { return d.commutative }
+func (d declaredAggregator[Acc, Out]) Commutative() bool { return d.commutative }
 
-func (d declared[Acc, Out]) Merge(acc, other *Acc) error {
+func (d declaredAggregator[Acc, Out]) Merge(acc, other *Acc) error {
 	d.merges.Add(1)
 	return d.Aggregator.Merge(acc, other)
 }
@@ -65,22 +66,22 @@ type twins struct {
 	output [2][]string
 }
 
-func addTwins[Acc, Out any](w *twins, in bids, name string, a agg.Aggregator[bid, Acc, Out]) {
+func addTwins[Acc, Out any](w *twins, in recs, name string, a agg.Aggregator[rec, Acc, Out]) {
 	for i := range 2 {
 		id := fmt.Sprint(name, i)
-		late := stream.NewTag[bid]("late")
-		failed := stream.NewTag[stream.Failure[bid]]("failed")
+		late := stream.NewTag[rec]("late")
+		failed := stream.NewTag[stream.Failure[rec]]("failed")
 		opts := []stream.Option{stream.AllowedLateness(w.lateness), stream.LateTo(late)}
 		if w.diverts {
 			opts = append(opts, stream.FailuresTo(failed))
 		}
-		results := stream.Aggregate(byKey(in), id, w.windows, declared[Acc, Out]{a, i == 1, &w.merges[i]},
-			func(key string, s window.Span, r Out) bid { return bid{Key: key, Note: fmt.Sprint(s.Start, r)} }, opts...)
+		results := stream.Aggregate(byKey(in), id, w.windows, declaredAggregator[Acc, Out]{a, i == 1, &w.merges[i]},
+			func(key string, s window.Span, r Out) rec { return rec{Key: key, Text: fmt.Sprint(s.Start, r)} }, opts...)
 		all := stream.Union(results, stream.SideOutput(results, late))
 		if w.diverts {
-			all = stream.Union(all, stream.Map(stream.SideOutput(results, failed), func(f stream.Failure[bid]) bid { return f.Record }))
+			all = stream.Union(all, stream.Map(stream.SideOutput(results, failed), func(f stream.Failure[rec]) rec { return f.Record }))
 		}
-		stream.To(all, id+"-out", funcsink.New(func(_ context.Context, batch []bid) error {
+		stream.To(all, id+"-out", funcsink.New(func(_ context.Context, batch []rec) error {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			for _, b := range batch {
@@ -94,9 +95,9 @@ func addTwins[Acc, Out any](w *twins, in bids, name string, a agg.Aggregator[bid
 	}
 }
 
-func (w *twins) add(in bids) {
+func (w *twins) add(in recs) {
 	addTwins(w, in, "fixed", agg.Sum(checkedPrice))
-	addTwins(w, in, "flat", agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)))
+	addTwins(w, in, "flat", agg.Pair(agg.Count[rec](), agg.QuantileOf(0.9, checkedPrice)))
 	addTwins(w, in, "encoded", priceCounts{})
 	addTwins(w, in, "text", lastInOrder{})
 }
@@ -114,8 +115,8 @@ func (lastInOrder) Kind() string                              { return "last in 
 func (lastInOrder) Init(*textAndSum)                          {}
 func (lastInOrder) Result(acc *textAndSum) (textAndSum, bool) { return *acc, true }
 
-func (a lastInOrder) Add(acc *textAndSum, b bid) error {
-	return a.Merge(acc, &textAndSum{fmt.Sprint(checkedPrice(b)), b.Price})
+func (a lastInOrder) Add(acc *textAndSum, b rec) error {
+	return a.Merge(acc, &textAndSum{fmt.Sprint(checkedPrice(b)), b.N})
 }
 
 func (lastInOrder) Merge(acc, other *textAndSum) error {
@@ -138,19 +139,19 @@ func (w *twins) wantSameOutput(t *testing.T) {
 
 // skewed returns n records from the time start on, of which some are late. The first half has no
 // watermarks, so the producer does not know how far a consumer is.
-func (w *twins) skewed(r *rand.Rand, start int64, n int) (items []jobtest.Item[bid]) {
+func (w *twins) skewed(r *rand.Rand, start int64, n int) (items []jobtest.Item[rec]) {
 	for i := range n {
 		now := start + int64(i/100)
-		b, at := bid{Key: fmt.Sprint(r.IntN(1 + r.IntN(8))), Price: r.Int64N(1000)}, now-r.Int64N(5)
+		b, at := rec{Key: fmt.Sprint(r.IntN(1 + r.IntN(8))), N: r.Int64N(1000)}, now-r.Int64N(5)
 		if r.IntN(50) == 0 {
 			at -= r.Int64N(200)
 		}
 		if w.diverts && i%3000 == 2999 {
-			b.Price = badPrice
+			b.N = badPrice
 		}
 		items = append(items, jobtest.R(b, at))
 		if i > n/2 && r.IntN(200) == 0 {
-			items = append(items, jobtest.WM[bid](now-3))
+			items = append(items, jobtest.WM[rec](now-3))
 		}
 	}
 	return items
@@ -160,15 +161,15 @@ func runOnTestHost(t *testing.T, savepoint string, build func(*stream.Job)) {
 	j := stream.NewJob("test")
 	build(j)
 	g, err := j.Build()
-	check(t, err)
+	expect.NoError(t, err)
 	job := remote.Job{
 		Graph: g, Parallelism: 2, BufferTimeout: time.Millisecond, WatermarkInterval: time.Millisecond,
 		Logger: slog.New(slog.DiscardHandler), Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 100 * time.Millisecond},
 	}
 	plan, err := testhost.PlanOf(job)
-	check(t, err)
+	expect.NoError(t, err)
 	launch := testhost.Goroutines(func(int) remote.Job { return job })
-	check(t, testhost.New(testhost.Config{Plan: plan, Launch: launch, JobID: "test", Savepoint: savepoint}).Run(t.Context()))
+	expect.NoError(t, testhost.New(testhost.Config{Plan: plan, Launch: launch, JobID: "test", Savepoint: savepoint}).Run(t.Context()))
 }
 
 // operatorsAtGate runs a job to its end, and returns the status of its operators after the records
@@ -186,7 +187,7 @@ func operatorsAtGate(t *testing.T, o local.Options, gate *jobtest.Gate, build fu
 	_, err := job.Savepoint(t.Context(), t.TempDir()) // The barrier follows all records.
 	operators := job.Status().Operators
 	gate.Open()
-	check(t, errors.Join(err, <-done))
+	expect.NoError(t, errors.Join(err, <-done))
 	if len(operators) == 0 {
 		t.Fatal("the job reports no operators")
 	}
@@ -201,11 +202,11 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 			t.Parallel()
 			r, gate := rand.New(rand.NewPCG(uint64(seed), 0)), jobtest.NewGate()
 			w := &twins{windows: shapes[seed%3], lateness: time.Duration(seed%2) * 30 * ms, diverts: seed >= 6}
-			items := slices.Concat(w.skewed(r, 0, n), []jobtest.Item[bid]{jobtest.Hold[bid](gate)}, w.skewed(r, n/100, n))
+			items := slices.Concat(w.skewed(r, 0, n), []jobtest.Item[rec]{jobtest.Hold[rec](gate)}, w.skewed(r, n/100, n))
 			build := func(j *stream.Job) {
 				in := jobtest.Script(j, "in", items...)
 				w.add(in)
-				addTwins(w, in, "filtered", agg.Filter(agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)), rare))
+				addTwins(w, in, "filtered", agg.Filter(agg.Pair(agg.Count[rec](), agg.QuantileOf(0.9, checkedPrice)), rare))
 			}
 			path := jobtest.StopAtGate(t, local.Options{Parallelism: 1 + r.IntN(3)}, gate, build)
 			gate.Open()
@@ -220,7 +221,7 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 			}
 			o := local.Options{Parallelism: 1 + r.IntN(3), RestorePath: path, CheckWire: r.IntN(2) == 0}
 			end := jobtest.NewGate()
-			items = append(items, jobtest.Hold[bid](end))
+			items = append(items, jobtest.Hold[rec](end))
 			for _, op := range operatorsAtGate(t, o, end, build) {
 				early := op.Counters["recordsPreAggregated"]
 				if op.Kind == "aggregate" && (op.RecordsIn != n || early > 0 != strings.HasSuffix(op.ID, "1")) {
@@ -246,10 +247,10 @@ func TestRecordsOfAFormerlyIdleProducerAreLate(t *testing.T) {
 			arrived.Open()
 		}
 	}}
-	record := jobtest.R(bid{Key: "a", Price: 1}, 0)
-	quiet := append([]jobtest.Item[bid]{jobtest.Hold[bid](fired)}, slices.Repeat([]jobtest.Item[bid]{record}, n)...)
+	record := jobtest.R(rec{Key: "a", N: 1}, 0)
+	quiet := append([]jobtest.Item[rec]{jobtest.Hold[rec](fired)}, slices.Repeat([]jobtest.Item[rec]{record}, n)...)
 	jobtest.Run(t, local.Options{Parallelism: 1, WatermarkInterval: time.Millisecond}, func(j *stream.Job) {
-		busy := jobtest.Script(j, "busy", record, jobtest.WM[bid](5000), jobtest.Hold[bid](arrived))
+		busy := jobtest.Script(j, "busy", record, jobtest.WM[rec](5000), jobtest.Hold[rec](arrived))
 		w.add(stream.Union(busy, jobtest.Splits(j, "quiet", time.Millisecond, quiet)))
 	})
 	w.wantSameOutput(t)
@@ -260,11 +261,11 @@ func TestFailureBeforeTheShuffleNamesTheAggregate(t *testing.T) {
 		badPrice:      {`operator "sum"`, "key a", "panic: bad price", "00.007", "bad-records.sum.dir"},
 		math.MaxInt64: {`operator "sum"`, "key a", "does not fit"},
 	} {
-		items := append(slices.Repeat([]jobtest.Item[bid]{jobtest.R(bid{Key: "a", Price: 1}, 0)}, 6000), jobtest.R(bid{Key: "a", Price: price}, 7))
+		items := append(slices.Repeat([]jobtest.Item[rec]{jobtest.R(rec{Key: "a", N: 1}, 0)}, 6000), jobtest.R(rec{Key: "a", N: price}, 7))
 		err := jobtest.Job(t, local.Options{Restart: checkpoint.None{}}, func(j *stream.Job) {
 			sums := stream.Aggregate(byKey(jobtest.Script(j, "in", items...)), "sum", window.Tumbling(time.Second), agg.Sum(checkedPrice),
-				func(string, window.Span, int64) bid { return bid{} })
-			stream.To(sums, "out", funcsink.New(func(context.Context, []bid) error { return errors.New("unexpected result") }))
+				func(string, window.Span, int64) rec { return rec{} })
+			stream.To(sums, "out", funcsink.New(func(context.Context, []rec) error { return errors.New("unexpected result") }))
 		}).Run(t.Context())
 		for _, part := range want {
 			if !strings.Contains(fmt.Sprint(err), part) {

@@ -1,6 +1,6 @@
 //go:build long
 
-package aggregates
+package operators
 
 import (
 	"fmt"
@@ -10,10 +10,12 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/host/local"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
 )
 
 var (
@@ -21,30 +23,31 @@ var (
 	b1         = bid{"b", 1, "x", 200}
 )
 
-func goldenInput(j *stream.Job, gate *jobtest.Gate) bids {
+func goldenBids(j *stream.Job, gate *jobtest.Gate) bids {
 	return jobtest.Script(j, "in", jobtest.R(a5, a5.At), jobtest.R(a7, a7.At), jobtest.R(b1, b1.At), jobtest.Hold[bid](gate), jobtest.R(a6, a6.At))
 }
 
-// goldenJob has every state of the operators. Only a6 follows the gate.
-func goldenJob(out *collect.Sink[bid], gate *jobtest.Gate) func(*stream.Job) {
+// goldenAggregates has every state of the operators. Only a6 follows the gate.
+func goldenAggregates(out *collect.Sink[bid], gate *jobtest.Gate) func(*stream.Job) {
 	return func(j *stream.Job) {
-		in := goldenInput(j, gate)
+		in := goldenBids(j, gate)
 		const centuries = 200 * 365 * 24 * time.Hour
-		stream.To(stream.Union(highest(in), summary(in), top(in, 2), inEventTime(in, time.Second), stream.Dedupe(byKey(in), "on-wall-clock", centuries)), "out", out)
+		stream.To(stream.Union(highestBid(in), bidSummary(in), topBids(in, 2), bidsInEventTime(in, time.Second),
+			stream.Dedupe(bidsByKey(in), "on-wall-clock", centuries)), "out", out)
 	}
 }
 
 // stopInBatchMode returns a savepoint in which all running results are pending.
 func stopInBatchMode(t *testing.T) string {
 	gate := jobtest.NewGate()
-	return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2, RuntimeMode: stream.Batch}, gate, goldenJob(collect.New[bid](), gate))
+	return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2, RuntimeMode: stream.Batch}, gate, goldenAggregates(collect.New[bid](), gate))
 }
 
 func TestGoldenSnapshot(t *testing.T) {
 	fresh := stopInBatchMode(t)
-	copied := golden.Copy(t, "testdata/golden/batch1", func() string { return fresh })
+	copied := golden.Copy(t, "testdata/aggregates/batch1", func() string { return fresh })
 	for _, path := range []string{fresh, copied} {
-		wantEntries(t, path)
+		wantGoldenEntries(t, path)
 		for _, mode := range []stream.RuntimeMode{stream.Batch, stream.Streaming} {
 			wantFinalResults(t, path, mode)
 		}
@@ -54,17 +57,17 @@ func TestGoldenSnapshot(t *testing.T) {
 func wantFinalResults(t *testing.T, path string, mode stream.RuntimeMode) {
 	out, gate := collect.New[bid](), jobtest.NewGate()
 	gate.Open()
-	jobtest.Run(t, local.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenJob(out, gate))
+	jobtest.Run(t, local.Options{Parallelism: 2, RuntimeMode: mode, RestorePath: path}, goldenAggregates(out, gate))
 	want := []bid{
-		a7, statsNote("a", stats{3, 6, []bid{a7}}), topNote("a", []bid{a7, a6}),
-		b1, statsNote("b", stats{1, 1, []bid{b1}}), topNote("b", []bid{b1}),
+		a7, statsNote("a", bidStats{3, 6, []bid{a7}}), topNote("a", []bid{a7, a6}),
+		b1, statsNote("b", bidStats{1, 1, []bid{b1}}), topNote("b", []bid{b1}),
 	}
 	if mode == stream.Batch {
 		wantSame(t, out.Values(), want...)
 		return
 	}
 	// The pending results of key a are emitted if their timers fire before a6 arrives.
-	optional := map[bid]bool{a7: true, statsNote("a", stats{2, 6, []bid{a7}}): true, topNote("a", []bid{a7, a5}): true}
+	optional := map[bid]bool{a7: true, statsNote("a", bidStats{2, 6, []bid{a7}}): true, topNote("a", []bid{a7, a5}): true}
 	counts := map[bid]int{}
 	for _, b := range out.Values() {
 		counts[b]++
@@ -75,10 +78,10 @@ func wantFinalResults(t *testing.T, path string, mode stream.RuntimeMode) {
 	wantSame(t, out.Values(), want...)
 }
 
-// wantEntries checks what weir inspect shows for the key b.
-func wantEntries(t *testing.T, path string) {
+// wantGoldenEntries checks what weir inspect shows for the key b.
+func wantGoldenEntries(t *testing.T, path string) {
 	s, err := savepoint.Open(t.Context(), path)
-	check(t, err)
+	expect.NoError(t, err)
 	const record = "[{Key b} {Price 1} {Note x} {At 200}]"
 	for _, c := range []struct{ operator, state, want string }{
 		{"highest", "value", record}, {"highest", "pending", "200"}, {"top", "ranking", record},
@@ -86,7 +89,7 @@ func wantEntries(t *testing.T, path string) {
 	} {
 		got := ""
 		for e, err := range s.EntriesOf(t.Context(), c.operator, c.state, "b") {
-			check(t, err)
+			expect.NoError(t, err)
 			got += fmt.Sprint(e.Value)
 		}
 		if got != c.want {
@@ -109,10 +112,30 @@ func TestGoldenSnapshotInAChangedJob(t *testing.T) {
 	note := func(key string, c changed) bid { return bid{Key: key, Note: fmt.Sprint(c)} }
 	out, gate := collect.New[bid](), jobtest.NewGate()
 	gate.Open()
-	o := local.Options{RuntimeMode: stream.Batch, RestorePath: golden.Copy(t, "testdata/golden/batch1", nil), AllowNonRestoredState: true}
+	o := local.Options{RuntimeMode: stream.Batch, RestorePath: golden.Copy(t, "testdata/aggregates/batch1", nil), AllowNonRestoredState: true}
 	jobtest.Run(t, o, func(j *stream.Job) {
-		in := goldenInput(j, gate)
-		stream.To(stream.Union(stream.RunningAggregate(byKey(in), "summary", fields, note), top(in, 1), inEventTime(in, 150*time.Millisecond)), "out", out)
+		in := goldenBids(j, gate)
+		stream.To(stream.Union(stream.RunningAggregate(bidsByKey(in), "summary", fields, note), topBids(in, 1), bidsInEventTime(in, 150*time.Millisecond)), "out", out)
 	})
 	wantSame(t, out.Values(), note("a", changed{[]bid{a7, a6}, 3, 6}), note("b", changed{[]bid{b1}, 1, 0}), topNote("a", []bid{a7}), topNote("b", []bid{b1}))
+}
+
+// The restored job asks for another result of the same accumulator.
+func TestGoldenVariance(t *testing.T) {
+	reading := func(b bid) int64 { return rec{N: b.Price}.reading() }
+	type spread = agg.Aggregator[bid, agg.Moments, float64]
+	job := func(out *collect.Sink[bid], gate *jobtest.Gate, a spread) func(*stream.Job) {
+		return func(j *stream.Job) {
+			note := func(key string, _ window.Span, v float64) bid { return bid{Key: key, Note: fmt.Sprint(v)} }
+			stream.To(stream.Aggregate(bidsByKey(goldenBids(j, gate)), "spread", window.Tumbling(time.Hour), a, note), "out", out)
+		}
+	}
+	out, gate := collect.New[bid](), jobtest.NewGate()
+	path := golden.Copy(t, "testdata/aggregates/variance1", func() string {
+		build := job(collect.New[bid](), gate, agg.VariancePop(reading))
+		return jobtest.StopAtGate(t, local.Options{MaxParallelism: 2}, gate, build)
+	})
+	gate.Open()
+	jobtest.Run(t, local.Options{Parallelism: 2, RestorePath: path}, job(out, gate, agg.StdDev(reading)))
+	wantSame(t, out.Values(), bid{Key: "a", Note: "1"})
 }

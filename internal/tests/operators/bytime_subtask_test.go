@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"cmp"
@@ -22,38 +22,32 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/batchtest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 )
-
-type rec struct {
-	Key, Text string
-	N, At     int64
-}
-
-func (r rec) key() string { return r.Key }
 
 // An operatorOf adds the operator "op". Its results begin with their key and a space.
 type operatorOf func(a, b stream.Keyed[string, rec]) stream.Stream[string]
 
-type result struct {
+type subtaskResult struct {
 	text string
 	at   int64
 }
 
-const groups = 3
+const subtaskGroups = 3
 
-// A setting is a backend with its kind of checkpoints.
-type setting string
+// A storeSetting is a backend with its kind of checkpoints.
+type storeSetting string
 
 const (
-	full        setting = "full"
-	incremental setting = "incremental"
-	onLSM       setting = "lsm"
+	fullCheckpoints        storeSetting = "full"
+	incrementalCheckpoints storeSetting = "incremental"
+	onLSM                  storeSetting = "lsm"
 	// storeOnly has a tier and no deltas, so the operator keeps all state in the store.
-	storeOnly setting = "store only"
+	storeOnly storeSetting = "store only"
 )
 
-var settings = []setting{full, incremental, onLSM}
+var storeSettings = []storeSetting{fullCheckpoints, incrementalCheckpoints, onLSM}
 
 // A store with a tier is guaranteed up to ownMemory bytes, and can usually take commonMemory more.
 const ownMemory, commonMemory = 16 << 10, 1 << 30
@@ -63,12 +57,12 @@ type subtask struct {
 	t       testing.TB
 	factory stage.Factory
 	// setting applies from the next call of open.
-	setting                    setting
+	setting                    storeSetting
 	index, parallelism, groups int
 	op                         stage.Operator
 	pool                       *memory.Pool
 	metrics                    *stage.Metrics
-	results                    []result
+	results                    []subtaskResult
 
 	disk   *lsm.Disk
 	budget *memory.Budget
@@ -90,11 +84,11 @@ type subtask struct {
 	database *lsm.Stored
 }
 
-func newSubtask(t testing.TB, add operatorOf, on setting) *subtask {
-	return newSubtaskAt(t, add, on, 0, 1, groups)
+func newSubtask(t testing.TB, add operatorOf, on storeSetting) *subtask {
+	return newSubtaskAt(t, add, on, 0, 1, subtaskGroups)
 }
 
-func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, groups int) *subtask {
+func newSubtaskAt(t testing.TB, add operatorOf, on storeSetting, index, parallelism, groups int) *subtask {
 	j := stream.NewJob("test")
 	input := func(id string) stream.Keyed[string, rec] {
 		return stream.KeyBy(stream.FromSlice(j, id, []rec{}), rec.key)
@@ -103,7 +97,7 @@ func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, 
 	stream.Print(add(a, b), "out")
 	stream.Print(stream.Reduce(b, "other", func(v, _ rec) rec { return v }), "other out")
 	g, err := j.Build()
-	check(t, err)
+	expect.NoError(t, err)
 	node := g.Nodes[slices.IndexFunc(g.Nodes, func(n *graph.Node) bool { return n.ID == "op" })]
 	s := &subtask{
 		t: t, factory: node.Body.(stage.Factory), setting: on, index: index, parallelism: parallelism, groups: groups,
@@ -112,12 +106,12 @@ func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, 
 	s.openDisk(nil)
 	s.open(nil)
 	t.Cleanup(func() {
-		check(t, s.op.Close())
-		check(t, s.disk.Close())
+		expect.NoError(t, s.op.Close())
+		expect.NoError(t, s.disk.Close())
 		if !t.Failed() && s.pool.InUse() != 0 {
 			t.Errorf("%d bytes are in use after Close", s.pool.InUse())
 		}
-		check(t, s.pool.Close())
+		expect.NoError(t, s.pool.Close())
 	})
 	return s
 }
@@ -126,28 +120,21 @@ func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, 
 func (s *subtask) openDisk(fs vfs.FS) {
 	var err error
 	s.disk, err = lsm.Open(lsm.Options{Dir: s.t.TempDir(), FS: fs, Memory: 64 << 20, Stores: 1, Incremental: true, Logger: slog.New(slog.DiscardHandler)})
-	check(s.t, err)
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	expect.NoError(s.t, err)
 }
 
 func (s *subtask) open(from *stage.Restore) {
 	s.op = s.factory.NewOperator()
-	check(s.t, s.op.Connect("", &stage.Receiver{Receive: func(b *stage.Rows) error {
+	expect.NoError(s.t, s.op.Connect("", &stage.Receiver{Receive: func(b *stage.Rows) error {
 		for i, text := range stage.Vals[string](b) {
-			s.results = append(s.results, result{text, b.Times[i]})
+			s.results = append(s.results, subtaskResult{text, b.Times[i]})
 		}
 		return nil
 	}}))
 	s.uploads = snapshot.NewUploads(snapshot.Writer{Lineage: fmt.Sprint("after", s.barriers), Attempt: 1, Stage: "op", Subtask: s.index}, s.reused)
 	c := &stage.Context{
 		Context: s.t.Context(), Operator: "op", Subtask: s.index, Parallelism: s.parallelism, MaxParallelism: s.groups, Pool: s.pool, Restore: from,
-		Incremental: s.setting == incremental, Logger: slog.New(slog.DiscardHandler), Metrics: s.metrics, Now: func() int64 { return 0 },
+		Incremental: s.setting == incrementalCheckpoints, Logger: slog.New(slog.DiscardHandler), Metrics: s.metrics, Now: func() int64 { return 0 },
 	}
 	if s.setting == onLSM || s.setting == storeOnly {
 		c.Tier, c.MaxSpilled = s.openTier, cmp.Or(s.maxSpilled, math.MaxInt64)
@@ -157,7 +144,7 @@ func (s *subtask) open(from *stage.Restore) {
 	if err := s.op.Open(c); s.onOpen != nil {
 		s.onOpen(err)
 	} else {
-		check(s.t, err)
+		expect.NoError(s.t, err)
 	}
 	if s.setting == storeOnly && s.isByTime() {
 		s.t.Fatal("the reference keeps state by time")
@@ -187,7 +174,7 @@ func (s *subtask) toggleMemory() {
 
 func (s *subtask) isByTime() bool { return s.op.(interface{ IsByTime() bool }).IsByTime() }
 
-func (s *subtask) push(second bool, records []rec) { check(s.t, s.tryPush(second, records)) }
+func (s *subtask) push(second bool, records []rec) { expect.NoError(s.t, s.tryPush(second, records)) }
 
 func (s *subtask) tryPush(second bool, records []rec) error {
 	times := make([]int64, len(records))
@@ -203,8 +190,8 @@ func (s *subtask) tryPush(second bool, records []rec) error {
 // step does one step of an advance.
 func (s *subtask) step(wm int64, budget int) (more bool) {
 	more, err := s.op.Advance(wm, budget)
-	check(s.t, err)
-	check(s.t, s.op.Flush())
+	expect.NoError(s.t, err)
+	expect.NoError(s.t, s.op.Flush())
 	return more
 }
 
@@ -236,15 +223,15 @@ func (w *sections) Section(st snapshot.State, count int, data []byte) error {
 func (s *subtask) encode(part stage.Part) []section {
 	var w sections
 	for w.group = part.Keyed.Groups().First; w.group <= part.Keyed.Groups().Last; w.group++ {
-		check(s.t, part.Keyed.EncodeGroup(w.group, &w))
+		expect.NoError(s.t, part.Keyed.EncodeGroup(w.group, &w))
 	}
 	part.Keyed.Release()
 	return w.all
 }
 
 // byKey returns the results of each key, in order.
-func (s *subtask) byKey() map[string][]result {
-	all := map[string][]result{}
+func (s *subtask) byKey() map[string][]subtaskResult {
+	all := map[string][]subtaskResult{}
 	for _, r := range s.results {
 		key, _, _ := strings.Cut(r.text, " ")
 		all[key] = append(all[key], r)

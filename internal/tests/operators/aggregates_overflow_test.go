@@ -1,6 +1,6 @@
 //go:build long
 
-package aggregates
+package operators
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 //go:build long
 
-package bytime
+package operators
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -35,8 +36,8 @@ func uniqueKeys(step int64) []rec {
 
 func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 	const steps, future = 400, 1_000_000
-	for name, add := range map[string]operatorOf{"join": join(0, 10*ms), "pattern": matching(pattern.Begin("a", is(0)))} {
-		s := newSubtask(t, add, full)
+	for name, add := range map[string]operatorOf{"join": intervalJoinOp(0, 10*ms), "pattern": patternOp(pattern.Begin("a", hasRemainder(0)))} {
+		s := newSubtask(t, add, fullCheckpoints)
 		var early []rec
 		for step := range int64(steps) {
 			batch := uniqueKeys(step)
@@ -62,9 +63,9 @@ func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 
 func TestMemoryOfAPeakReturnsWithoutInput(t *testing.T) {
 	for name, add := range map[string]operatorOf{
-		"join": join(0, 10*ms), "tumbling": tumbling(1000 * ms), "pattern": matching(pattern.Begin("a", is(0))),
+		"join": intervalJoinOp(0, 10*ms), "tumbling": tumblingOp(1000 * ms), "pattern": patternOp(pattern.Begin("a", hasRemainder(0))),
 	} {
-		s := newSubtask(t, add, full)
+		s := newSubtask(t, add, fullCheckpoints)
 		for step := range int64(400) {
 			s.push(false, uniqueKeys(step))
 		}
@@ -72,7 +73,7 @@ func TestMemoryOfAPeakReturnsWithoutInput(t *testing.T) {
 		s.push(false, last)
 		peak := s.pool.InUse()
 		s.advance(2000)
-		check(t, s.op.CheckpointComplete(1))
+		expect.NoError(t, s.op.CheckpointComplete(1))
 		if used := s.pool.InUse(); used > peak/20 {
 			t.Errorf("%s: one record takes %d bytes after a peak of %d", name, used, peak)
 		}
@@ -86,7 +87,7 @@ func TestMemoryOfAPeakReturnsWithoutInput(t *testing.T) {
 }
 
 func TestRestoredFutureWindowLeavesTablesInUse(t *testing.T) {
-	s := newSubtask(t, tumbling(10*ms), full)
+	s := newSubtask(t, tumblingOp(10*ms), fullCheckpoints)
 	s.push(false, []rec{{Key: "early", At: 1_000_000}})
 	s.restart(false)
 	s.push(false, uniqueKeys(0))
@@ -95,21 +96,21 @@ func TestRestoredFutureWindowLeavesTablesInUse(t *testing.T) {
 	}
 }
 
-// discard is a writer that takes large sections in parts.
-type discard struct{ bytes int }
+// discardedSections is a writer that takes large sections in parts.
+type discardedSections struct{ bytes int }
 
-func (d *discard) Section(_ snapshot.State, _ int, data []byte) error {
+func (d *discardedSections) Section(_ snapshot.State, _ int, data []byte) error {
 	d.bytes += len(data)
 	return nil
 }
 
-func (d *discard) StreamSection(_ snapshot.State, _, size int, write func(io.Writer) error) error {
+func (d *discardedSections) StreamSection(_ snapshot.State, _, size int, write func(io.Writer) error) error {
 	d.bytes += size
 	return write(io.Discard)
 }
 
 func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
-	s := newSubtask(t, matching(pattern.Begin("a", is(0))), full)
+	s := newSubtask(t, patternOp(pattern.Begin("a", hasRemainder(0))), fullCheckpoints)
 	batch := slices.Repeat([]rec{{Key: "hot", Text: strings.Repeat("x", 4000)}}, 500)
 	for step := range 20 {
 		s.push(false, batch)
@@ -117,12 +118,12 @@ func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
 			s.restart(false)
 		}
 	}
-	part, w := s.freeze(), new(discard)
+	part, w := s.freeze(), new(discardedSections)
 	defer part.Keyed.Release()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	for g := range groups {
-		check(t, part.Keyed.EncodeGroup(g, w))
+	for g := range subtaskGroups {
+		expect.NoError(t, part.Keyed.EncodeGroup(g, w))
 	}
 	runtime.ReadMemStats(&after)
 	if allocated := after.TotalAlloc - before.TotalAlloc; w.bytes < 20*500*4000 || allocated > uint64(w.bytes/4) {
@@ -131,7 +132,7 @@ func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
 }
 
 func TestLogCountsForItsState(t *testing.T) {
-	s := newSubtask(t, matching(pattern.Begin("a", is(0))), full)
+	s := newSubtask(t, patternOp(pattern.Begin("a", hasRemainder(0))), fullCheckpoints)
 	for step := range int64(40) {
 		s.push(false, uniqueKeys(step))
 	}
@@ -139,8 +140,8 @@ func TestLogCountsForItsState(t *testing.T) {
 		t.Errorf("the operator accounts for %d of %d bytes", u.ByOperator["op"], u.InUse)
 	}
 	limited := memory.NewPool(1 << 20)
-	check(t, s.op.Close())
-	check(t, s.pool.Close())
+	expect.NoError(t, s.op.Close())
+	expect.NoError(t, s.pool.Close())
 	s.pool = limited
 	s.open(nil)
 	defer func() {
@@ -154,7 +155,7 @@ func TestLogCountsForItsState(t *testing.T) {
 }
 
 func TestKeyWithManyRecordsMovesToTheStore(t *testing.T) {
-	s := newSubtask(t, join(time.Hour, time.Hour), full)
+	s := newSubtask(t, intervalJoinOp(time.Hour, time.Hour), fullCheckpoints)
 	for step := range int64(40) {
 		s.push(step%2 == 0, []rec{{Key: "hot", At: step}})
 	}
@@ -171,7 +172,7 @@ func TestKeyWithManyRecordsMovesToTheStore(t *testing.T) {
 
 // The records of the frequent key arrive out of order, before and after their partner, and while the index grows.
 func TestKeyWithOnePartnerStaysInTheLogs(t *testing.T) {
-	got, want := newSubtask(t, join(-time.Hour, time.Hour), full), newSubtask(t, join(-time.Hour, time.Hour), storeOnly)
+	got, want := newSubtask(t, intervalJoinOp(-time.Hour, time.Hour), fullCheckpoints), newSubtask(t, intervalJoinOp(-time.Hour, time.Hour), storeOnly)
 	for _, s := range []*subtask{got, want} {
 		for step := range int64(20) {
 			if step == 10 {
@@ -205,19 +206,19 @@ func TestConditionsSeeRecordsAsTheyAreStored(t *testing.T) {
 	h.Expect("k")
 }
 
-// seen is an aggregator whose accumulator takes no memory.
-type seen struct{}
+// emptyAggregator is an aggregator whose accumulator takes no memory.
+type emptyAggregator struct{}
 
-func (seen) Kind() string                  { return "seen" }
-func (seen) Init(*struct{})                {}
-func (seen) Add(*struct{}, rec) error      { return nil }
-func (seen) Merge(_, _ *struct{}) error    { return nil }
-func (seen) Result(*struct{}) (bool, bool) { return true, true }
+func (emptyAggregator) Kind() string                  { return "seen" }
+func (emptyAggregator) Init(*struct{})                {}
+func (emptyAggregator) Add(*struct{}, rec) error      { return nil }
+func (emptyAggregator) Merge(_, _ *struct{}) error    { return nil }
+func (emptyAggregator) Result(*struct{}) (bool, bool) { return true, true }
 
-// collecting runs the garbage collector in the middle of a snapshot.
-type collecting struct{ sections }
+// collectingSections runs the garbage collector in the middle of a snapshot.
+type collectingSections struct{ sections }
 
-func (w *collecting) Section(st snapshot.State, count int, data []byte) error {
+func (w *collectingSections) Section(st snapshot.State, count int, data []byte) error {
 	runtime.GC()
 	return w.sections.Section(st, count, data)
 }
@@ -226,16 +227,18 @@ func (w *collecting) Section(st snapshot.State, count int, data []byte) error {
 // pointer is past the copy, in a free object.
 func TestSnapshotOfEmptyAccumulatorsSurvivesACollection(t *testing.T) {
 	s := newSubtask(t, func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
-		return stream.Aggregate(a, "op", window.Tumbling(ms), agg.Aggregator[rec, struct{}, bool](seen{}), func(key string, _ window.Span, _ bool) string { return key })
-	}, full)
+		return stream.Aggregate(a, "op", window.Tumbling(ms), agg.Aggregator[rec, struct{}, bool](emptyAggregator{}), func(key string, _ window.Span, _ bool) string {
+			return key
+		})
+	}, fullCheckpoints)
 	const keys = 16
 	for _, r := range uniqueKeys(0)[:keys] {
 		s.push(false, []rec{r})
 		runtime.GC() // Two collections empty the pool of buffers, so the copy gets one of its own size.
 		runtime.GC()
-		part, w := s.freeze(), new(collecting)
-		for w.group = range groups {
-			check(t, part.Keyed.EncodeGroup(w.group, w))
+		part, w := s.freeze(), new(collectingSections)
+		for w.group = range subtaskGroups {
+			expect.NoError(t, part.Keyed.EncodeGroup(w.group, w))
 		}
 		part.Keyed.Release()
 	}
