@@ -13,8 +13,6 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-type numbers = stream.Stream[int64]
-
 // slowly makes a backlog outlast many watermark intervals.
 func slowly(s numbers) numbers {
 	return stream.Map(s, func(n int64) int64 {

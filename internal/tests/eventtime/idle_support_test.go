@@ -28,20 +28,6 @@ func inVirtualTime(t *testing.T, test func(*fixture)) {
 // soonIdle makes a watched folder idle at its first scan without a file.
 var soonIdle = inOrder.Idle(time.Millisecond)
 
-// pass lets virtual time pass.
-func pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
-
-// span returns the records from from until before to.
-func span(from, to int64) (records []int64) {
-	for n := from; n < to; n++ {
-		records = append(records, n)
-	}
-	return records
-}
-
 // export adds a file to a folder, and returns the folder.
 func (f *fixture) export(dir string, records ...int64) string {
 	var text []byte

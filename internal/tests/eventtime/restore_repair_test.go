@@ -120,7 +120,7 @@ func TestFunctionSeesTheRestoredWatermarkAtItsFirstRecord(t *testing.T) {
 			case "key":
 				opts = append(opts, runner.WithOption(snapshot.DiscardEventTimeKey, "first"))
 			}
-			f.put(topic, 0, probe)
+			f.put(topic, 0, probeRecord)
 			f.start(16, build, opts...)
 			f.want(1, want)
 		})
@@ -141,22 +141,22 @@ func TestFunctionKeepsItsWatermarkAfterASplitWasOvertaken(t *testing.T) {
 	f.put("b", 0, 20)
 	f.runUntil(h, 4, 100)
 
-	f.put("b", 0, probe)
+	f.put("b", 0, probeRecord)
 	f.start(2, build)
 	f.want(100, 199_999)
 }
 
-// probe is the only record that the function of such a test gets.
-const probe = 50
+// probeRecord is the only record that the function of such a test gets.
+const probeRecord = 50
 
-func isProbe(n int64) bool { return n == probe }
+func isProbe(n int64) bool { return n == probeRecord }
 
 // The savepoint is from another host and another parallelism.
 func TestRestoredWatermarkOnTheTestHost(t *testing.T) {
 	reached := jobtest.NewGate()
 	punctual := watermark.Custom(watermark.Punctuated(func(_ int64, at time.Time) (time.Time, bool) { return at, true }), timeOf)
 	build := func(j *stream.Job) stream.Stream[int64] {
-		in := jobtest.Script(j, "in", jobtest.R[int64](100, 0), jobtest.Hold[int64](reached), jobtest.R[int64](probe, 0))
+		in := jobtest.Script(j, "in", jobtest.R[int64](100, 0), jobtest.Hold[int64](reached), jobtest.R[int64](probeRecord, 0))
 		return observed(stream.Filter(stream.AssignEventTime(in, "time", punctual), isProbe))
 	}
 	path := jobtest.StopAtGate(t, local.Options{Parallelism: 1}, reached, func(j *stream.Job) { stream.To(build(j), "out", collect.New[int64]()) })
@@ -175,10 +175,10 @@ func TestHarnessRestoresWatermarksOnRequest(t *testing.T) {
 		h := streamtest.New(t, observed, opts...)
 		h.Watermark(timeOf(100))
 		h.Rescale(16)
-		h.Push(probe)
+		h.Push(probeRecord)
 		h.Expect(want)
 		h = streamtest.New(t, observed, append(opts, streamtest.From(h.Snapshot()))...)
-		h.Push(probe)
+		h.Push(probeRecord)
 		h.Expect(want)
 	}
 }

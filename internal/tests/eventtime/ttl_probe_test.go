@@ -1,6 +1,6 @@
 //go:build long
 
-package eventttl
+package eventtime
 
 import (
 	"errors"
@@ -16,15 +16,15 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// life is the time to live in milliseconds.
-const life = 100
+// lifetimeMillis is the time to live in milliseconds.
+const lifetimeMillis = 100
 
-const lifetime = life * time.Millisecond
+const lifetime = lifetimeMillis * time.Millisecond
 
-type action int
+type probeAction int
 
 const (
-	read action = iota
+	read probeAction = iota
 	write
 	// replace overwrites the list, and removes a map entry.
 	replace
@@ -33,37 +33,25 @@ const (
 	setClockTimer
 )
 
-type event struct {
-	Key   string
-	At, N int64
-	Do    action
-}
-
-func (e event) key() string     { return e.Key }
-func (e event) number() int64   { return e.N }
-func (e event) time() time.Time { return time.UnixMilli(e.At) }
-
 type (
-	events  = stream.Stream[event]
-	results = stream.Stream[string]
-	call    = stream.Ctx[string, string]
-	harness = streamtest.Harness[event, string]
+	textCtx    = stream.Ctx[string, string]
+	ttlHarness = streamtest.Harness[event, string]
 )
 
 var backends = map[string]stream.StateBackend{"heap": stream.Heap, "lsm": stream.LSM}
 
-// view is what a call sees of its key.
-type view struct {
+// stateView is what a call sees of its key.
+type stateView struct {
 	Value, Sum, Total int64
 	List              []int64
 	Texts             []string
 	Entries           map[int64]int64
 }
 
-func (v view) text(key string, at int64) string { return fmt.Sprint(key, "@", at, " ", v) }
+func (v stateView) text(key string, at int64) string { return fmt.Sprint(key, "@", at, " ", v) }
 
-// probe has each kind of state. It emits the view after each record, and before the write of each timer.
-type probe struct {
+// stateProbe has each kind of state. It emits the view after each record, and before the write of each timer.
+type stateProbe struct {
 	value              state.Value[int64]
 	sum                state.Reducing[int64]
 	total              state.Aggregating[event, int64, int64]
@@ -73,10 +61,10 @@ type probe struct {
 	timers, clockTimes state.Timers
 }
 
-func newProbe(opts ...state.TTLOption) func(*state.Registry) *probe {
+func newStateProbe(opts ...state.TTLOption) func(*state.Registry) *stateProbe {
 	ttl := state.TTL(lifetime, append(opts, state.InEventTime)...)
-	return func(r *state.Registry) *probe {
-		return &probe{
+	return func(r *state.Registry) *stateProbe {
+		return &stateProbe{
 			state.ValueIn[int64](r, "value", ttl),
 			state.ReducingIn(r, "sum", func(a, b int64) int64 { return a + b }, ttl),
 			state.AggregatingIn(r, "total", agg.Sum(event.number), ttl),
@@ -90,12 +78,12 @@ func newProbe(opts ...state.TTLOption) func(*state.Registry) *probe {
 // entryKeys is the number of keys in a map.
 const entryKeys = 5
 
-func (p *probe) write(n int64) error {
+func (p *stateProbe) write(n int64) error {
 	return errors.Join(p.value.Set(n), p.sum.Add(n), p.total.Add(event{N: n}),
 		p.list.Add(n), p.texts.Add(fmt.Sprint(n)), p.entries.Put(n%entryKeys, n))
 }
 
-func (p *probe) Process(c *call, e event) (err error) {
+func (p *stateProbe) Process(c *textCtx, e event) (err error) {
 	switch e.Do {
 	case write:
 		err = p.write(e.N)
@@ -109,18 +97,18 @@ func (p *probe) Process(c *call, e event) (err error) {
 	return errors.Join(err, p.emit(c, e.At))
 }
 
-func (p *probe) OnTimer(c *call, at time.Time) error {
+func (p *stateProbe) OnTimer(c *textCtx, at time.Time) error {
 	return errors.Join(p.emit(c, at.UnixMilli()), p.write(1))
 }
 
-func (p *probe) emit(c *call, at int64) error {
+func (p *stateProbe) emit(c *textCtx, at int64) error {
 	v, err := p.view()
 	c.Emit(v.text(c.Key(), at))
 	return err
 }
 
 // view also checks that the other methods agree.
-func (p *probe) view() (v view, err error) {
+func (p *stateProbe) view() (v stateView, err error) {
 	var errs [6]error
 	empty, emptyErr := p.entries.IsEmpty()
 	elements, listErr := p.list.Len()
@@ -141,17 +129,19 @@ func (p *probe) view() (v view, err error) {
 	return v, errors.Join(errors.Join(errs[:]...), emptyErr, listErr, mapErr, getErr, containsErr)
 }
 
-func probing(opts ...state.TTLOption) func(events) results {
-	return func(in events) results { return stream.Process(stream.KeyBy(in, event.key), "op", newProbe(opts...)) }
+func probing(opts ...state.TTLOption) func(events) texts {
+	return func(in events) texts {
+		return stream.Process(stream.KeyBy(in, event.key), "op", newStateProbe(opts...))
+	}
 }
 
-func start(t *testing.T, pipeline func(events) results, opts ...streamtest.Option) *harness {
+func startTTLHarness(t *testing.T, pipeline func(events) texts, opts ...streamtest.Option) *ttlHarness {
 	return streamtest.New(t, pipeline, append(opts, streamtest.Timestamps(event.time))...)
 }
 
-// only returns the view after the writes of one number.
-func only(n int64) view {
-	return view{n, n, n, []int64{n}, []string{fmt.Sprint(n)}, map[int64]int64{n % entryKeys: n}}
+// viewOfOnly returns the view after the writes of one number.
+func viewOfOnly(n int64) stateView {
+	return stateView{n, n, n, []int64{n}, []string{fmt.Sprint(n)}, map[int64]int64{n % entryKeys: n}}
 }
 
 func expectSame(t *testing.T, got, want []string) {

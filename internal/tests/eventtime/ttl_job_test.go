@@ -1,6 +1,6 @@
 //go:build long
 
-package eventttl
+package eventtime
 
 import (
 	"bytes"
@@ -29,19 +29,19 @@ import (
 
 const eraseWithin = 4 * time.Minute
 
-// job runs a probe through all its starts, on a simulated clock.
-type job struct {
+// ttlJob runs a stateProbe through all its starts, on a simulated clock.
+type ttlJob struct {
 	*testing.T
 	*runner.Handle
 	dir      string
 	in       *streamtest.Source[event]
 	out      *collect.Sink[string]
 	options  []runner.Option
-	pipeline func(events) results
+	pipeline func(events) texts
 }
 
-func newJob(t *testing.T, keys ...string) *job {
-	j := &job{T: t, dir: t.TempDir(), in: streamtest.NewSource[event](t), out: collect.New[string](), pipeline: probing()}
+func newTTLJob(t *testing.T, keys ...string) *ttlJob {
+	j := &ttlJob{T: t, dir: t.TempDir(), in: streamtest.NewSource[event](t), out: collect.New[string](), pipeline: probing()}
 	j.options = []runner.Option{runner.WithLogger(slog.New(slog.DiscardHandler))}
 	keys = append(keys, "execution.checkpointing.dir="+j.dir, "execution.checkpointing.interval=10s",
 		"state.erase-within="+eraseWithin.String(), "restart-strategy.type=none", "pipeline.max-parallelism=4")
@@ -52,21 +52,21 @@ func newJob(t *testing.T, keys ...string) *job {
 	return j
 }
 
-func inEachSetting(t *testing.T, story func(*job)) {
+func inEachTTLSetting(t *testing.T, story func(*ttlJob)) {
 	for name, keys := range map[string][]string{
 		"incremental": {"execution.checkpointing.incremental=true"},
 		"lsm":         {"state.backend.type=lsm", "state.backend.lsm.memory=1mb", "state.backend.lsm.dir=" + t.TempDir()},
 	} {
-		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { story(newJob(t, keys...)) }) })
+		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { story(newTTLJob(t, keys...)) }) })
 	}
 }
 
-// disorder is above that of randomEvent.
-const disorder = 8 * lifetime
+// ttlDisorder is above that of randomEvent.
+const ttlDisorder = 8 * lifetime
 
-func (j *job) start(parallelism int, opts ...runner.Option) {
+func (j *ttlJob) start(parallelism int, opts ...runner.Option) {
 	build := func(g *stream.Job) {
-		stream.To(j.pipeline(j.in.Stream(g, "in", watermark.Bounded(disorder, event.time))), "out", j.out)
+		stream.To(j.pipeline(j.in.Stream(g, "in", watermark.Bounded(ttlDisorder, event.time))), "out", j.out)
 	}
 	opts = append(opts, runner.WithParallelism(parallelism))
 	h, err := runner.Start(j.T.Context(), "job", build, slices.Concat(j.options, opts)...)
@@ -77,22 +77,17 @@ func (j *job) start(parallelism int, opts ...runner.Option) {
 }
 
 // push returns when a checkpoint has the records.
-func (j *job) push(records ...event) {
+func (j *ttlJob) push(records ...event) {
 	j.in.Push(records...)
 	pass(11 * time.Second)
 }
 
-func (j *job) stop() { expect.NoError(j.T, j.Stop(j.T.Context())) }
-
-func pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
-}
+func (j *ttlJob) stop() { expect.NoError(j.T, j.Stop(j.T.Context())) }
 
 // The model gets no watermark, so it is also that of a replay.
 func TestRestartsAndDowntimeChangeNoResult(t *testing.T) {
-	inEachSetting(t, func(j *job) {
-		r, m, now := rand.New(rand.NewPCG(1, 0)), newModel(false), int64(1000)
+	inEachTTLSetting(t, func(j *ttlJob) {
+		r, m, now := rand.New(rand.NewPCG(1, 0)), newTTLModel(false), int64(1000)
 		for _, parallelism := range []int{1, 1, 3, 2, 2} {
 			j.start(parallelism)
 			for range 3 {
@@ -111,15 +106,15 @@ func TestRestartsAndDowntimeChangeNoResult(t *testing.T) {
 	})
 }
 
-// advance returns a record that moves the watermark to a time.
-func advance(to int64) event { return event{Key: "other", At: to + disorder.Milliseconds() + 1} }
+// advancingTo returns a record that moves the watermark to a time.
+func advancingTo(to int64) event { return event{Key: "other", At: to + ttlDisorder.Milliseconds() + 1} }
 
 func TestLiveReadsSeeTheStateAtTheWatermark(t *testing.T) {
-	inEachSetting(t, func(j *job) {
+	inEachTTLSetting(t, func(j *ttlJob) {
 		j.start(2)
 		j.push(event{"a", 1000, 7, write}, event{"a", 1001, 8, write})
 		for i, want := range [][]int64{{7, 8}, {8}, nil} {
-			j.push(advance(1099 + int64(i)))
+			j.push(advancingTo(1099 + int64(i)))
 			got, _, err := runner.Value[[]int64](j.T.Context(), j.Handle, "op", "list", "a")
 			if err != nil || !slices.Equal(got, want) {
 				j.Errorf("the list is %v, want %v; error: %v", got, want, err)
@@ -129,7 +124,7 @@ func TestLiveReadsSeeTheStateAtTheWatermark(t *testing.T) {
 }
 
 func TestADrainKeepsTheState(t *testing.T) {
-	inEachSetting(t, func(j *job) {
+	inEachTTLSetting(t, func(j *ttlJob) {
 		j.start(2)
 		j.push(event{"a", 1000, 7, write})
 		path, err := j.DrainWithSavepoint(j.T.Context(), j.TempDir())
@@ -137,42 +132,42 @@ func TestADrainKeepsTheState(t *testing.T) {
 		s, err := savepoint.Open(j.T.Context(), path)
 		expect.NoError(j.T, err)
 		var got []string
-		expect.NoError(j.T, savepoint.Each(j.T.Context(), s, "op", newProbe(), func(key string, p *probe) error {
+		expect.NoError(j.T, savepoint.Each(j.T.Context(), s, "op", newStateProbe(), func(key string, p *stateProbe) error {
 			v, err := p.view()
 			got = append(got, v.text(key, 0))
 			return err
 		}))
-		expectSame(j.T, got, []string{only(7).text("a", 0)})
+		expectSame(j.T, got, []string{viewOfOnly(7).text("a", 0)})
 	})
 }
 
 // slowProbe takes so long for its timers that a barrier passes between them.
-type slowProbe struct{ *probe }
+type slowProbe struct{ *stateProbe }
 
-func (p slowProbe) OnTimer(c *call, at time.Time) error {
+func (p slowProbe) OnTimer(c *textCtx, at time.Time) error {
 	<-time.After(100 * time.Millisecond)
-	return p.probe.OnTimer(c, at)
+	return p.stateProbe.OnTimer(c, at)
 }
 
 func TestOverdueTimersSeeTheirOwnTime(t *testing.T) {
-	inEachSetting(t, func(j *job) {
-		j.pipeline = func(in events) results {
-			return stream.Process(stream.KeyBy(in, event.key), "op", func(r *state.Registry) slowProbe { return slowProbe{newProbe()(r)} })
+	inEachTTLSetting(t, func(j *ttlJob) {
+		j.pipeline = func(in events) texts {
+			return stream.Process(stream.KeyBy(in, event.key), "op", func(r *state.Registry) slowProbe { return slowProbe{newStateProbe()(r)} })
 		}
 		const keys = 2000
 		var records, overtaking []event
 		var want []string
 		for i := range int64(keys) {
 			key, at := fmt.Sprint(i), 1000+i/4
-			records = append(records, event{key, at, 7, write}, event{key, at, at + life - 1, setTimer})
-			want = append(want, only(7).text(key, at), only(7).text(key, at), only(7).text(key, at+life-1))
+			records = append(records, event{key, at, 7, write}, event{key, at, at + lifetimeMillis - 1, setTimer})
+			want = append(want, viewOfOnly(7).text(key, at), viewOfOnly(7).text(key, at), viewOfOnly(7).text(key, at+lifetimeMillis-1))
 			if i%200 == 199 {
 				overtaking = append(overtaking, event{key, 9001, 0, read})
-				want = append(want, view{}.text(key, 9001))
+				want = append(want, stateView{}.text(key, 9001))
 			}
 		}
 		j.start(1)
-		j.push(append(records, advance(9000))...)
+		j.push(append(records, advancingTo(9000))...)
 		j.push(overtaking...)
 		path, err := j.Savepoint(j.T.Context(), j.TempDir())
 		expect.NoError(j.T, err)
@@ -180,15 +175,15 @@ func TestOverdueTimersSeeTheirOwnTime(t *testing.T) {
 		<-j.Done()
 		got := j.out.Values()
 
-		next := newJob(j.T)
+		next := newTTLJob(j.T)
 		next.in, next.pipeline = j.in, j.pipeline
-		next.start(2, restoring(path))
+		next.start(2, runner.WithRestore(path))
 		pass(keys * 100 * time.Millisecond)
 		if len(next.out.Values()) == 0 {
 			j.Fatal("no timer was overdue in the savepoint")
 		}
 		got = append(got, next.out.Values()...)
-		want = append(want, view{}.text("other", advance(9000).At))
+		want = append(want, stateView{}.text("other", advancingTo(9000).At))
 		// The first job may have fired timers after the savepoint.
 		slices.Sort(got)
 		expectSame(j.T, slices.Compact(got), slices.Compact(want))
@@ -205,7 +200,7 @@ func xor8(data []byte) []byte {
 }
 
 // stores reports whether a file of the checkpoints has a text.
-func (j *job) stores(text string) (found bool) {
+func (j *ttlJob) stores(text string) (found bool) {
 	expect.NoError(j.T, filepath.WalkDir(j.dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
@@ -219,7 +214,7 @@ func (j *job) stores(text string) (found bool) {
 
 func TestRewritesEraseWhatHasExpired(t *testing.T) {
 	const secret = "QHZKVWXJPLMRBTYGFDCNSAOEIU"
-	inEachSetting(t, func(j *job) {
+	inEachTTLSetting(t, func(j *ttlJob) {
 		j.start(1)
 		records := []event{{secret, 1000, 7, write}}
 		for i := range 10_000 {
@@ -230,7 +225,7 @@ func TestRewritesEraseWhatHasExpired(t *testing.T) {
 		if !j.stores(secret) {
 			j.Fatal("the key is not stored before it has expired")
 		}
-		j.push(advance(1100))
+		j.push(advancingTo(1100))
 		j.stop()
 		pass(eraseWithin)
 		j.start(1) // The rewrite at the start has no watermark yet.
@@ -241,35 +236,31 @@ func TestRewritesEraseWhatHasExpired(t *testing.T) {
 	})
 }
 
-func restoring(path string) runner.Option {
-	return runner.WithOption("execution.state-recovery.path", path)
-}
-
-func TestGoldenSnapshot(t *testing.T) {
+func TestGoldenSnapshotOfTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := newJob(t)
+		j := newTTLJob(t)
 		j.start(2)
-		j.push(event{"a", 1000, 7, write}, event{"b", 1050, 8, write}, advance(1100))
+		j.push(event{"a", 1000, 7, write}, event{"b", 1050, 8, write}, advancingTo(1100))
 		fresh, err := j.Savepoint(t.Context(), t.TempDir())
 		expect.NoError(t, err)
 		j.stop()
 		j.in.Push(event{"a", 1099, 0, read}, event{"b", 1149, 0, read}, event{"b", 1150, 0, read})
-		for _, path := range []string{fresh, golden.Copy(t, "testdata/golden/v1", func() string { return fresh })} {
-			next := newJob(t)
+		for _, path := range []string{fresh, golden.Copy(t, "testdata/ttl/v1", func() string { return fresh })} {
+			next := newTTLJob(t)
 			next.in = j.in
-			next.start(3, restoring(path))
+			next.start(3, runner.WithRestore(path))
 			next.push()
 			next.stop()
-			expectSame(t, next.out.Values(), []string{view{}.text("a", 1099), only(8).text("b", 1149), view{}.text("b", 1150)})
+			expectSame(t, next.out.Values(), []string{stateView{}.text("a", 1099), viewOfOnly(8).text("b", 1149), stateView{}.text("b", 1150)})
 		}
 	})
 }
 
 func TestEditsHaveTheTimeOfTheWatermark(t *testing.T) {
-	s, err := savepoint.Open(t.Context(), golden.Copy(t, "testdata/golden/v1", nil))
+	s, err := savepoint.Open(t.Context(), golden.Copy(t, "testdata/ttl/v1", nil))
 	expect.NoError(t, err)
 	w, dir := savepoint.From(s), filepath.Join(t.TempDir(), "edited")
-	expect.NoError(t, savepoint.Edit(w, "op", newProbe(), func(_ string, p *probe) error { return p.list.Add(9) }, "b"))
+	expect.NoError(t, savepoint.Edit(w, "op", newStateProbe(), func(_ string, p *stateProbe) error { return p.list.Add(9) }, "b"))
 	expect.NoError(t, w.Write(t.Context(), dir))
 	s, err = savepoint.Open(t.Context(), dir)
 	expect.NoError(t, err)
@@ -278,7 +269,7 @@ func TestEditsHaveTheTimeOfTheWatermark(t *testing.T) {
 		expect.NoError(t, err)
 		got = append(got, fmt.Sprint(e.Value, " at ", e.Accessed.UnixMilli()))
 	}
-	expect.NoError(t, savepoint.Each(t.Context(), s, "op", newProbe(), func(key string, p *probe) error {
+	expect.NoError(t, savepoint.Each(t.Context(), s, "op", newStateProbe(), func(key string, p *stateProbe) error {
 		list, err := p.list.Get()
 		got = append(got, fmt.Sprint(key, list))
 		return err
@@ -289,15 +280,15 @@ func TestEditsHaveTheTimeOfTheWatermark(t *testing.T) {
 func TestMistakesAreRefused(t *testing.T) {
 	timed := watermark.Bounded(0, event.time)
 	for want, c := range map[string]struct {
-		pipeline func(events) results
+		pipeline func(events) texts
 		strategy watermark.Strategy[event]
 	}{
 		"remove one of the two options":     {probing(state.ReturnExpiredIfNotCleanedUp), timed},
-		"always counts from the last":       {running(state.OnCreateAndWrite)["Reduce"], timed},
-		"sources use watermark.NoEventTime": {running(state.InEventTime)["Reduce"], watermark.NoEventTime[event]()},
+		"always counts from the last":       {runningOperators(state.OnCreateAndWrite)["Reduce"], timed},
+		"sources use watermark.NoEventTime": {runningOperators(state.InEventTime)["Reduce"], watermark.NoEventTime[event]()},
 	} {
 		_, err := runner.Start(t.Context(), "job", func(j *stream.Job) {
-			stream.To(c.pipeline(stream.FromSlice(j, "in", []event{at(0)}, c.strategy)), "out", collect.New[string]())
+			stream.To(c.pipeline(stream.FromSlice(j, "in", []event{eventAt(0)}, c.strategy)), "out", collect.New[string]())
 		}, runner.WithLogger(slog.New(slog.DiscardHandler)))
 		expect.Error(t, err, want)
 	}

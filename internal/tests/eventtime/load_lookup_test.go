@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"slices"
@@ -24,15 +24,15 @@ import (
 type shop struct {
 	*testing.T
 	dir            string
-	orders, prices *streamtest.Source[int]
-	out            *collect.Sink[int]
+	orders, prices *streamtest.Source[int64]
+	out            *collect.Sink[int64]
 	warnings       *logCount
 }
 
 func inShop(t *testing.T, name string, test func(*shop)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &shop{t, t.TempDir(), streamtest.NewSource[int](t), streamtest.NewSource[int](t), collect.NewExactlyOnce[int](), &logCount{text: "level=WARN"}}
+			s := &shop{t, t.TempDir(), streamtest.NewSource[int64](t), streamtest.NewSource[int64](t), collect.NewExactlyOnce[int64](), &logCount{text: "level=WARN"}}
 			test(s)
 			if n := s.warnings.Load(); n > 0 {
 				t.Errorf("got %d warnings", n)
@@ -55,41 +55,41 @@ func (s *shop) run(build func(*stream.Job) numbers, opts ...runner.Option) {
 	expect.NoError(s.T, h.Stop(s.Context()))
 }
 
-func (s *shop) want(results ...int) {
+func (s *shop) want(results ...int64) {
 	s.Helper()
 	if got := slices.Sorted(slices.Values(s.out.Values())); !slices.Equal(got, results) {
 		s.Errorf("got %v, want %v", got, results)
 	}
 }
 
-// slowly lets the orders win any race with the prices.
-func slowly(prices numbers) numbers {
-	return stream.Map(prices, func(n int) int { <-time.After(100 * time.Millisecond); return n }, stream.Parallelism(1))
+// slowPrices lets the orders win any race with the prices.
+func slowPrices(prices numbers) numbers {
+	return stream.Map(prices, func(n int64) int64 { <-time.After(100 * time.Millisecond); return n }, stream.Parallelism(1))
 }
 
-func versionOf(_ int, price *int) int {
+func versionOf(_ int64, price *int64) int64 {
 	if price == nil {
 		return 0
 	}
-	return *price/keys + 1
+	return *price/priceKeys + 1
 }
 
 // lookups emit the number of versions that the price of each order has had.
 var lookups = map[string]func(orders, prices numbers) numbers{
 	"LeftLatestJoin": func(o, p numbers) numbers {
-		return stream.LeftLatestJoin(stream.Connect(byKey(o), byKey(p)), "op", stream.KeepForever, versionOf)
+		return stream.LeftLatestJoin(stream.Connect(byLastDigit(o), byLastDigit(p)), "op", stream.KeepForever, versionOf)
 	},
 	"KeyedBroadcastProcess": func(o, p numbers) numbers {
-		return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int])
+		return stream.KeyedBroadcastProcess(stream.Connect(byLastDigit(o), stream.Broadcast(p)), "op", newAllPrices[int64])
 	},
 	"BroadcastProcess": func(o, p numbers) numbers {
 		return stream.BroadcastProcess(stream.Connect(o, stream.Broadcast(p)), "op", newAllPrices[stream.NoKey])
 	},
 	"Enrich": func(o, p numbers) numbers {
-		return table.Enrich(byKey(o), table.Latest(byKey(p), "op"), "enrich", versionOf)
+		return table.Enrich(byLastDigit(o), table.Latest(byLastDigit(p), "op"), "enrich", versionOf)
 	},
 	"CoProcess": func(o, p numbers) numbers {
-		return stream.CoProcess(stream.Connect(byKey(o), byKey(p)), "op", newKeyedPrices, stream.LoadFirst())
+		return stream.CoProcess(stream.Connect(byLastDigit(o), byLastDigit(p)), "op", newKeyedPrices, stream.LoadFirst())
 	},
 }
 
@@ -97,7 +97,7 @@ func TestLookupReadsItsValuesFirstAtEachStart(t *testing.T) {
 	for name, lookUp := range lookups {
 		inShop(t, name, func(s *shop) {
 			build := func(j *stream.Job) numbers {
-				return lookUp(s.orders.Stream(j, "orders"), slowly(s.prices.Stream(j, "prices")))
+				return lookUp(s.orders.Stream(j, "orders"), slowPrices(s.prices.Stream(j, "prices")))
 			}
 			s.prices.Push(0, 10)
 			s.orders.Push(0)
@@ -115,9 +115,9 @@ func TestLookupThatCannotLoadFirstRuns(t *testing.T) {
 		s.orders.Push(0, 30)
 		s.run(func(j *stream.Job) numbers {
 			all := s.orders.Stream(j, "all")
-			orders := stream.Filter(all, func(n int) bool { return n < keys }, stream.Parallelism(1))
-			prices := stream.Filter(all, func(n int) bool { return n >= keys }, stream.Parallelism(1))
-			return join(orders, prices)
+			orders := stream.Filter(all, func(n int64) bool { return n < priceKeys }, stream.Parallelism(1))
+			prices := stream.Filter(all, func(n int64) bool { return n >= priceKeys }, stream.Parallelism(1))
+			return joinPrices(orders, prices)
 		})
 		s.want(4)
 	})
@@ -126,8 +126,8 @@ func TestLookupThatCannotLoadFirstRuns(t *testing.T) {
 		s.prices.Push(30)
 		s.run(func(j *stream.Job) numbers {
 			a, b := s.orders.Stream(j, "a"), s.prices.Stream(j, "b")
-			back := stream.LatestJoin(stream.Connect(byKey(b), byKey(a)), "back", stream.KeepForever, func(_, n int) int { return -n })
-			return stream.Union(join(a, b), back)
+			back := stream.LatestJoin(stream.Connect(byLastDigit(b), byLastDigit(a)), "back", stream.KeepForever, func(_, n int64) int64 { return -n })
+			return stream.Union(joinPrices(a, b), back)
 		})
 		s.want(-10, 4)
 	})
@@ -136,15 +136,15 @@ func TestLookupThatCannotLoadFirstRuns(t *testing.T) {
 		s.prices.Push(30)
 		s.run(func(j *stream.Job) numbers {
 			prices := s.prices.Stream(j, "prices")
-			priced := stream.CoProcess(stream.Connect(byKey(s.orders.Stream(j, "orders")), byKey(prices)), "op", newKeyedPrices)
-			return join(stream.Map(priced, func(int) int { return 0 }), prices)
+			priced := stream.CoProcess(stream.Connect(byLastDigit(s.orders.Stream(j, "orders")), byLastDigit(prices)), "op", newKeyedPrices)
+			return joinPrices(stream.Map(priced, func(int64) int64 { return 0 }), prices)
 		})
 		s.want(4)
 	})
 	inShop(t, "source without a known backlog", func(s *shop) {
 		build := func(j *stream.Job) numbers {
-			endless := datagen.Source(-1, func(int64) int { return 30 }, datagen.Rate(10))
-			return join(s.orders.Stream(j, "orders"), stream.From(j, "prices", endless))
+			endless := datagen.Source(-1, func(int64) int64 { return 30 }, datagen.Rate(10))
+			return joinPrices(s.orders.Stream(j, "orders"), stream.From(j, "prices", endless))
 		}
 		for range 2 {
 			s.orders.Push(0)
@@ -159,7 +159,7 @@ func TestRestartWithFinishedValuesDoesNotWarn(t *testing.T) {
 		for range 2 {
 			s.orders.Push(0)
 			s.run(func(j *stream.Job) numbers {
-				return join(s.orders.Stream(j, "orders"), stream.FromSlice(j, "prices", []int{30}))
+				return joinPrices(s.orders.Stream(j, "orders"), stream.FromSlice(j, "prices", []int64{30}))
 			})
 		}
 		s.want(4, 4)
@@ -170,10 +170,10 @@ func TestLateRecordStaysInItsWindowAfterALatestJoin(t *testing.T) {
 	inShop(t, "allowed lateness", func(s *shop) {
 		s.prices.Push(0)
 		h, err := s.start(func(j *stream.Job) numbers {
-			prices := s.prices.Stream(j, "prices", watermark.NoEventTime[int]())
-			joined := join(s.orders.Stream(j, "orders", inSeconds), prices)
-			startOf := func(w window.Span, _ int64) int { return int(w.Start / 1000) }
-			return stream.AggregateAll(joined, "count", window.Tumbling(time.Minute), agg.Count[int](), startOf, stream.AllowedLateness(time.Hour))
+			prices := s.prices.Stream(j, "prices", watermark.NoEventTime[int64]())
+			joined := joinPrices(s.orders.Stream(j, "orders", inOrder), prices)
+			startOf := func(w window.Span, _ int64) int64 { return w.Start / 1000 }
+			return stream.AggregateAll(joined, "count", window.Tumbling(time.Minute), agg.Count[int64](), startOf, stream.AllowedLateness(time.Hour))
 		})
 		expect.NoError(s.T, err)
 		s.orders.Push(150)

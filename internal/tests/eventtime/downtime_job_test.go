@@ -1,6 +1,6 @@
 //go:build long
 
-package downtime
+package eventtime
 
 import (
 	"fmt"
@@ -20,40 +20,32 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-const ttl = 10 * time.Minute
+const downtimeTTL = 10 * time.Minute
 
-type event struct {
-	Key string
-	At  int64
-}
+func eventNow(key string) event { return event{Key: key, At: time.Now().UnixMilli()} }
 
-type events = stream.Stream[event]
-
-func (e event) key() string     { return e.Key }
-func (e event) time() time.Time { return time.UnixMilli(e.At) }
-
-func now(key string) event { return event{key, time.Now().UnixMilli()} }
-
-var bounded = watermark.Bounded(5*time.Second, event.time)
+var boundedEvents = watermark.Bounded(5*time.Second, event.time)
 
 // filler is the key of the records that make up a backlog.
 const filler = "filler"
 
-// backlog returns records that slowly takes the time d to pass.
-func backlog(d time.Duration) []event { return slices.Repeat([]event{now(filler)}, int(d/time.Second)) }
+// backlogOf returns records that throughFillers takes the time d to pass.
+func backlogOf(d time.Duration) []event {
+	return slices.Repeat([]event{eventNow(filler)}, int(d/time.Second))
+}
 
-// slowly takes a second for each filler, and drops it.
-func slowly(in events) events {
+// throughFillers takes a second for each filler, and drops it.
+func throughFillers(in events) events {
 	return stream.Filter(in, func(e event) bool {
 		if e.Key == filler {
-			pass(time.Second)
+			<-time.After(time.Second)
 		}
 		return e.Key != filler
 	}, stream.Parallelism(1))
 }
 
-// life is a job through all its starts.
-type life struct {
+// downtimeJob is a job through all its starts.
+type downtimeJob struct {
 	*testing.T
 	in      *streamtest.Source[event]
 	build   func(*stream.Job) stream.Stream[string]
@@ -62,21 +54,23 @@ type life struct {
 	running *runner.Handle
 }
 
-// virtually runs a story on each backend.
-func virtually(t *testing.T, story func(*life)) {
+// inEachDowntimeSetting runs a story on each backend.
+func inEachDowntimeSetting(t *testing.T, story func(*downtimeJob)) {
 	for name, keys := range map[string][]string{
 		"heap":        nil,
 		"incremental": {"execution.checkpointing.incremental=true"},
 		"lsm":         {"state.backend.type=lsm", "state.backend.lsm.dir=" + t.TempDir()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { story(newLife(t, append(keys, "execution.checkpointing.dir="+t.TempDir())...)) })
+			synctest.Test(t, func(t *testing.T) {
+				story(newDowntimeJob(t, append(keys, "execution.checkpointing.dir="+t.TempDir())...))
+			})
 		})
 	}
 }
 
-func newLife(t *testing.T, keys ...string) *life {
-	l := &life{T: t, in: streamtest.NewSource[event](t), out: collect.New[string]()}
+func newDowntimeJob(t *testing.T, keys ...string) *downtimeJob {
+	l := &downtimeJob{T: t, in: streamtest.NewSource[event](t), out: collect.New[string]()}
 	log := slog.NewTextHandler(failingLog{t}, &slog.HandlerOptions{Level: slog.LevelWarn})
 	l.options = []runner.Option{runner.WithParallelism(2), runner.WithLogger(slog.New(log))}
 	for _, pair := range append(keys, "execution.checkpointing.interval=1h", "restart-strategy.type=none", "pipeline.max-parallelism=4") {
@@ -95,7 +89,7 @@ func (f failingLog) Write(line []byte) (int, error) {
 }
 
 // start starts the job, and gives it the time to read all but fillers.
-func (l *life) start(opts ...runner.Option) {
+func (l *downtimeJob) start(opts ...runner.Option) {
 	l.Helper()
 	build := func(j *stream.Job) { stream.To(l.build(j), "out", l.out) }
 	h, err := runner.Start(l.Context(), "job", build, slices.Concat(l.options, opts)...)
@@ -106,17 +100,17 @@ func (l *life) start(opts ...runner.Option) {
 }
 
 // push writes records to the source of a running job.
-func (l *life) push(records ...event) {
+func (l *downtimeJob) push(records ...event) {
 	l.in.Push(records...)
 	pass(time.Second)
 }
 
-func (l *life) stop() {
+func (l *downtimeJob) stop() {
 	l.Helper()
 	expect.NoError(l, l.running.Stop(l.Context()))
 }
 
-func (l *life) savepoint() string {
+func (l *downtimeJob) savepoint() string {
 	l.Helper()
 	path, err := l.running.Savepoint(l.Context(), l.TempDir())
 	expect.NoError(l, err)
@@ -124,7 +118,7 @@ func (l *life) savepoint() string {
 }
 
 // wantKeys compares the keys of the state "seen" of the operator "op" in a savepoint.
-func (l *life) wantKeys(path string, want ...string) {
+func (l *downtimeJob) wantKeys(path string, want ...string) {
 	l.Helper()
 	s, err := savepoint.Open(l.Context(), path)
 	expect.NoError(l, err)
@@ -137,17 +131,14 @@ func (l *life) wantKeys(path string, want ...string) {
 }
 
 // want compares all results so far, in any order.
-func (l *life) want(want ...string) {
+func (l *downtimeJob) want(want ...string) {
 	l.Helper()
 	l.compare("the results", l.out.Values(), want)
 }
 
-func (l *life) compare(what string, got, want []string) {
+func (l *downtimeJob) compare(what string, got, want []string) {
 	l.Helper()
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		l.Errorf("%s are %q, want %q", what, got, want)
 	}
 }
-
-// pass lets virtual time pass.
-func pass(d time.Duration) { <-time.After(d) }

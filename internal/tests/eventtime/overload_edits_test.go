@@ -1,6 +1,6 @@
 //go:build long
 
-package overload_test
+package eventtime
 
 import (
 	"sync/atomic"
@@ -17,14 +17,14 @@ import (
 func TestTruncationsKeepTheirPlaceInJoinedBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sum atomic.Int64
-		job := start(t, 1, func(j *stream.Job) {
+		job := startOverloaded(t, 1, func(j *stream.Job) {
 			edits := stream.From(j, "in", datagen.Source(2003, func(i int64) table.Edit[int64, int64] {
 				if i%5 == 0 {
 					return table.Edit[int64, int64]{Kind: table.Truncate}
 				}
 				return table.Edit[int64, int64]{Kind: table.Set, Key: i, Value: i}
 			}))
-			to(stream.Map(table.Changes(table.FromEdits(edits, "rows"), "changes"), func(c table.Change[int64, int64]) int64 {
+			toSlowSink(stream.Map(table.Changes(table.FromEdits(edits, "rows"), "changes"), func(c table.Change[int64, int64]) int64 {
 				elapse(t, 100*time.Microsecond)
 				if c.New == nil {
 					return sum.Add(-*c.Old)

@@ -1,6 +1,6 @@
 //go:build long && unix
 
-package eventttl
+package eventtime
 
 import (
 	"errors"
@@ -17,13 +17,13 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// tally reads and writes a value and a map entry for each record, and emits nothing.
-type tally struct {
+// ttlTally reads and writes a value and a map entry for each record, and emits nothing.
+type ttlTally struct {
 	count   state.Value[int64]
 	entries state.Map[int64, int64]
 }
 
-func (f *tally) Process(_ *stream.Ctx[int64, string], n int64) error {
+func (f *ttlTally) Process(_ *stream.Ctx[int64, string], n int64) error {
 	count, err := f.count.Get()
 	entry, _, getErr := f.entries.Get(count % 4)
 	return errors.Join(err, getErr, f.count.Set(count+1), f.entries.Put(count%4, entry+n))
@@ -43,14 +43,14 @@ func BenchmarkClocks(b *testing.B) {
 	for i := range numbers {
 		numbers[i] = int64(i)
 	}
-	for name, operator := range map[string]func(stream.Keyed[int64, int64], []state.TTLOption) results{
-		"process": func(in stream.Keyed[int64, int64], clock []state.TTLOption) results {
+	for name, operator := range map[string]func(stream.Keyed[int64, int64], []state.TTLOption) texts{
+		"process": func(in stream.Keyed[int64, int64], clock []state.TTLOption) texts {
 			ttl := state.TTL(time.Hour, clock...)
-			return stream.Process(in, "op", func(r *state.Registry) *tally {
-				return &tally{state.ValueIn[int64](r, "count", ttl), state.MapIn[int64, int64](r, "entries", ttl)}
+			return stream.Process(in, "op", func(r *state.Registry) *ttlTally {
+				return &ttlTally{state.ValueIn[int64](r, "count", ttl), state.MapIn[int64, int64](r, "entries", ttl)}
 			})
 		},
-		"reduce": func(in stream.Keyed[int64, int64], clock []state.TTLOption) results {
+		"reduce": func(in stream.Keyed[int64, int64], clock []state.TTLOption) texts {
 			sums := stream.Reduce(in, "op", func(a, b int64) int64 { return a + b }, stream.TimeToLive(time.Hour, clock...))
 			return stream.FlatMap(sums, func(int64, func(string)) {})
 		},

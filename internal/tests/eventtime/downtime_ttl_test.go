@@ -1,6 +1,6 @@
 //go:build long
 
-package downtime
+package eventtime
 
 import (
 	"errors"
@@ -21,19 +21,19 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// counter counts the records of a key in three kinds of state. Its results look like "a 2 2 2".
-type counter struct {
+// seenCounter counts the records of a key in three kinds of state. Its results look like "a 2 2 2".
+type seenCounter struct {
 	value state.Value[int]
 	list  state.List[int]
 	set   state.Map[int, bool]
 }
 
-func newCounter(r *state.Registry) *counter {
-	expires := state.TTL(ttl)
-	return &counter{state.ValueIn[int](r, "seen", expires), state.ListIn[int](r, "list", expires), state.MapIn[int, bool](r, "set", expires)}
+func newSeenCounter(r *state.Registry) *seenCounter {
+	expires := state.TTL(downtimeTTL)
+	return &seenCounter{state.ValueIn[int](r, "seen", expires), state.ListIn[int](r, "list", expires), state.MapIn[int, bool](r, "set", expires)}
 }
 
-func (c *counter) Process(ctx *stream.Ctx[string, string], e event) error {
+func (c *seenCounter) Process(ctx *stream.Ctx[string, string], e event) error {
 	n, err := c.value.Get()
 	err = errors.Join(err, c.value.Set(n+1), c.list.Add(n), c.set.Put(n, true))
 	elements, listErr := c.list.Len()
@@ -42,15 +42,15 @@ func (c *counter) Process(ctx *stream.Ctx[string, string], e event) error {
 	return errors.Join(err, listErr, mapErr)
 }
 
-func (l *life) counting(j *stream.Job) stream.Stream[string] {
-	return stream.Process(stream.KeyBy(slowly(l.in.Stream(j, "in", bounded)), event.key), "op", newCounter)
+func (l *downtimeJob) counting(j *stream.Job) stream.Stream[string] {
+	return stream.Process(stream.KeyBy(throughFillers(l.in.Stream(j, "in", boundedEvents)), event.key), "op", newSeenCounter)
 }
 
-// early returns a record that was written soon after the end of firstRun, an hour ago.
-func early(key string) event { return event{key, time.Now().Add(-time.Hour).UnixMilli()} }
+// earlyEvent returns a record that was written soon after the end of firstRun, an hour ago.
+func earlyEvent(key string) event { return event{Key: key, At: time.Now().Add(-time.Hour).UnixMilli()} }
 
 // firstRun lets the job process records, and then keeps it down for an hour.
-func (l *life) firstRun(records ...event) {
+func (l *downtimeJob) firstRun(records ...event) {
 	l.Helper()
 	l.in.Push(records...)
 	l.start()
@@ -59,53 +59,53 @@ func (l *life) firstRun(records ...event) {
 }
 
 func TestBacklogFindsTheStateAndLaterRecordsDoNot(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.firstRun(now("a"), now("b"))
-		l.in.Push(append(backlog(time.Minute), early("a"))...)
+		l.firstRun(eventNow("a"), eventNow("b"))
+		l.in.Push(append(backlogOf(time.Minute), earlyEvent("a"))...)
 		l.start()
 		pass(time.Minute)
 		l.wantKeys(l.savepoint(), "a")
-		l.push(now("b"))
-		pass(ttl - time.Minute)
-		l.push(now("a")) // What the backlog has written has its full time to live.
+		l.push(eventNow("b"))
+		pass(downtimeTTL - time.Minute)
+		l.push(eventNow("a")) // What the backlog has written has its full time to live.
 		l.want("a 1 1 1", "b 1 1 1", "a 2 2 2", "b 1 1 1", "a 3 2 2")
 	})
 }
 
 // The cleanup that follows the record of b must not remove the values of c.
 func TestBacklogFindsOnlyWhatHadNotExpiredAtItsTime(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.firstRun(now("a"), now("b"), now("c"), now("d"))
-		wrongClock := event{"d", time.Now().Add(time.Hour).UnixMilli()}
-		l.in.Push(early("a"), now("b"), now(filler), early("c"), wrongClock)
+		l.firstRun(eventNow("a"), eventNow("b"), eventNow("c"), eventNow("d"))
+		wrongClock := event{Key: "d", At: time.Now().Add(time.Hour).UnixMilli()}
+		l.in.Push(earlyEvent("a"), eventNow("b"), eventNow(filler), earlyEvent("c"), wrongClock)
 		l.start(runner.WithParallelism(1))
 		l.want("a 1 1 1", "b 1 1 1", "c 1 1 1", "d 1 1 1", "a 2 2 2", "b 1 1 1", "c 2 2 2", "d 2 2 2")
 	})
 }
 
 func TestLatestJoinFindsNoExpiredValue(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		prices := streamtest.NewSource[event](l.T)
 		l.build = func(j *stream.Job) stream.Stream[string] {
-			orders := stream.KeyBy(l.in.Stream(j, "in", bounded), event.key)
+			orders := stream.KeyBy(l.in.Stream(j, "in", boundedEvents), event.key)
 			both := stream.Connect(orders, stream.KeyBy(prices.Stream(j, "prices", watermark.NoEventTime[event]()), event.key))
-			return stream.LatestJoin(both, "op", ttl, func(order, _ event) string { return order.Key })
+			return stream.LatestJoin(both, "op", downtimeTTL, func(order, _ event) string { return order.Key })
 		}
-		prices.Push(now("a"), now("b"))
+		prices.Push(eventNow("a"), eventNow("b"))
 		l.firstRun()
-		l.in.Push(early("a"), now("b"))
+		l.in.Push(earlyEvent("a"), eventNow("b"))
 		l.start()
 		l.want("a")
 	})
 }
 
 func TestSnapshotInTheBacklogKeepsTheState(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.firstRun(now("a"))
-		l.in.Push(append(backlog(5*time.Minute), early("a"))...)
+		l.firstRun(eventNow("a"))
+		l.in.Push(append(backlogOf(5*time.Minute), earlyEvent("a"))...)
 		for parallelism := range 2 {
 			l.start(runner.WithParallelism(3 - parallelism))
 			l.stop()
@@ -119,22 +119,22 @@ func TestSnapshotInTheBacklogKeepsTheState(t *testing.T) {
 }
 
 func TestStateExpiresInALongBacklog(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.firstRun(now("old"))
-		l.in.Push(now("new"))
-		l.in.Push(backlog(2 * ttl)...)
+		l.firstRun(eventNow("old"))
+		l.in.Push(eventNow("new"))
+		l.in.Push(backlogOf(2 * downtimeTTL)...)
 		l.start()
 		l.wantKeys(l.savepoint(), "old", "new")
-		pass(ttl)
+		pass(downtimeTTL)
 		l.wantKeys(l.savepoint())
 	})
 }
 
 func TestEditedSavepointKeepsTheDowntime(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.in.Push(now("a"))
+		l.in.Push(eventNow("a"))
 		l.start()
 		path, edited := l.savepoint(), l.TempDir()+"/edited"
 		l.stop()
@@ -142,43 +142,39 @@ func TestEditedSavepointKeepsTheDowntime(t *testing.T) {
 		s, err := savepoint.Open(l.Context(), path)
 		expect.NoError(l, err)
 		expect.NoError(l, savepoint.From(s).Write(l.Context(), edited))
-		l.in.Push(early("a"))
-		l.start(restoring(edited), runner.WithOption("execution.checkpointing.dir", l.TempDir()))
+		l.in.Push(earlyEvent("a"))
+		l.start(runner.WithRestore(edited), runner.WithOption("execution.checkpointing.dir", l.TempDir()))
 		l.want("a 1 1 1", "a 2 2 2")
 	})
 }
 
-func restoring(path string) runner.Option {
-	return runner.WithOption("execution.state-recovery.path", path)
-}
-
 func TestBuiltInOperatorsKeepTheirState(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = func(j *stream.Job) stream.Stream[string] {
-			in := stream.KeyBy(l.in.Stream(j, "in", bounded), event.key)
+			in := stream.KeyBy(l.in.Stream(j, "in", boundedEvents), event.key)
 			show := func(key string, n int64) string { return fmt.Sprint(key, n) }
-			return stream.RunningAggregate(in, "op", agg.Count[event](), show, stream.TimeToLive(ttl))
+			return stream.RunningAggregate(in, "op", agg.Count[event](), show, stream.TimeToLive(downtimeTTL))
 		}
-		l.firstRun(now("a"), now("b"))
-		l.in.Push(early("a"))
+		l.firstRun(eventNow("a"), eventNow("b"))
+		l.in.Push(earlyEvent("a"))
 		l.start()
-		l.push(now("b"))
+		l.push(eventNow("b"))
 		l.want("a1", "b1", "a2", "b1")
 	})
 }
 
-// reminder emits the key of a record from a timer, if its state has not expired.
-type reminder struct {
+// seenReminder emits the key of a record from a timer, if its state has not expired.
+type seenReminder struct {
 	seen   state.Value[bool]
 	timers state.Timers
 	after  time.Duration
 }
 
-func (r *reminder) Process(_ *stream.Ctx[string, string], e event) error {
+func (r *seenReminder) Process(_ *stream.Ctx[string, string], e event) error {
 	return errors.Join(r.seen.Set(true), r.timers.Set(e.time().Add(r.after)))
 }
 
-func (r *reminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
+func (r *seenReminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
 	seen, err := r.seen.Get()
 	if seen {
 		ctx.Emit(ctx.Key())
@@ -188,17 +184,17 @@ func (r *reminder) OnTimer(ctx *stream.Ctx[string, string], _ time.Time) error {
 
 func TestOverdueTimerFindsItsState(t *testing.T) {
 	for name, timers := range map[string]func(*state.Registry) state.Timers{"processing": state.ProcessingTimers, "event": state.EventTimers} {
-		for after, want := range map[time.Duration][]string{ttl / 2: {"a"}, 2 * ttl: nil} {
-			newReminder := func(r *state.Registry) *reminder {
-				return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), timers(r), after}
+		for after, want := range map[time.Duration][]string{downtimeTTL / 2: {"a"}, 2 * downtimeTTL: nil} {
+			newReminder := func(r *state.Registry) *seenReminder {
+				return &seenReminder{state.ValueIn[bool](r, "seen", state.TTL(downtimeTTL)), timers(r), after}
 			}
 			t.Run(fmt.Sprint(name, after), func(t *testing.T) {
-				virtually(t, func(l *life) {
+				inEachDowntimeSetting(t, func(l *downtimeJob) {
 					l.build = func(j *stream.Job) stream.Stream[string] {
-						return stream.Process(stream.KeyBy(l.in.Stream(j, "in", bounded), event.key), "op", newReminder)
+						return stream.Process(stream.KeyBy(l.in.Stream(j, "in", boundedEvents), event.key), "op", newReminder)
 					}
-					l.firstRun(now("a"))
-					l.in.Push(now("b"))
+					l.firstRun(eventNow("a"))
+					l.in.Push(eventNow("b"))
 					l.start()
 					l.want(want...)
 					l.wantKeys(l.savepoint(), "b")
@@ -210,29 +206,29 @@ func TestOverdueTimerFindsItsState(t *testing.T) {
 
 // The source releases the watermark of the backlog only at its next listing, and no record reaches the timer's subtask.
 func TestTimerOfADelayedWatermarkFindsItsState(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		dir := l.TempDir()
 		write := func(e event) {
 			line := fmt.Appendf(nil, `{"Key":%q,"At":%d}`+"\n", e.Key, e.At)
 			expect.NoError(l, os.WriteFile(filepath.Join(dir, e.Key), line, 0o600))
 		}
 		l.build = func(j *stream.Job) stream.Stream[string] {
-			in := stream.From(j, "in", file.Source(dir, file.JSONLines[event](), file.Watch(time.Second)), bounded)
+			in := stream.From(j, "in", file.Source(dir, file.JSONLines[event](), file.Watch(time.Second)), boundedEvents)
 			kept := stream.Filter(in, func(e event) bool { return e.Key != filler })
-			return stream.Process(stream.KeyBy(kept, event.key), "op", func(r *state.Registry) *reminder {
-				return &reminder{state.ValueIn[bool](r, "seen", state.TTL(ttl)), state.EventTimers(r), ttl / 2}
+			return stream.Process(stream.KeyBy(kept, event.key), "op", func(r *state.Registry) *seenReminder {
+				return &seenReminder{state.ValueIn[bool](r, "seen", state.TTL(downtimeTTL)), state.EventTimers(r), downtimeTTL / 2}
 			})
 		}
-		write(now("a"))
+		write(eventNow("a"))
 		l.firstRun()
-		write(now(filler))
+		write(eventNow(filler))
 		l.start()
 		l.want("a")
 	})
 }
 
 // scheduledRuns makes hourly runs, each with one record.
-func (l *life) scheduledRuns(record func(key string) event, keys ...string) {
+func (l *downtimeJob) scheduledRuns(record func(key string) event, keys ...string) {
 	l.Helper()
 	for _, key := range keys {
 		l.in.Push(record(key))
@@ -243,14 +239,14 @@ func (l *life) scheduledRuns(record func(key string) event, keys ...string) {
 }
 
 func TestStateOfScheduledRunsExpires(t *testing.T) {
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.scheduledRuns(early, "a", "a", "b", "a")
+		l.scheduledRuns(earlyEvent, "a", "a", "b", "a")
 		l.want("a 1 1 1", "a 2 2 2", "b 1 1 1", "a 1 1 1")
 	})
-	virtually(t, func(l *life) {
+	inEachDowntimeSetting(t, func(l *downtimeJob) {
 		l.build = l.counting
-		l.scheduledRuns(now, "a", "a", "a")
+		l.scheduledRuns(eventNow, "a", "a", "a")
 		l.want("a 1 1 1", "a 1 1 1", "a 1 1 1")
 	})
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"bytes"
@@ -21,35 +21,35 @@ import (
 )
 
 func TestEditedFileOfPricesIsReportedAndReadWithTheRemedy(t *testing.T) {
-	s := newSeries(t, "the source is bounded and has finished")
+	s := newScheduledSeries(t, "the source is bounded and has finished")
 	path := filepath.Join(t.TempDir(), "prices")
-	order := func(want []int, opts ...file.Option) {
+	order := func(want []int64, opts ...file.Option) {
 		s.put("a", 0, 0, 1)
 		s.run(func(j *stream.Job) numbers {
-			prices := stream.From(j, "b", file.Source(path, file.JSONLines[int](), opts...))
-			return join(stream.From(j, "a", s.topic("a")), prices)
+			prices := stream.From(j, "b", file.Source(path, file.JSONLines[int64](), opts...))
+			return joinPrices(stream.From(j, "a", s.topic("a")), prices)
 		})
 		s.want(want)
 	}
 	expect.NoError(t, os.WriteFile(path, fmt.Appendln(nil, 0), 0o600))
-	order([]int{1})
-	expect.NoError(t, os.WriteFile(path, fmt.Appendln(nil, keys), 0o600))
-	order([]int{1, 1})
-	order([]int{1, 1, 2}, file.Watch(time.Second), file.RereadChanged())
+	order([]int64{1})
+	expect.NoError(t, os.WriteFile(path, fmt.Appendln(nil, priceKeys), 0o600))
+	order([]int64{1, 1})
+	order([]int64{1, 1, 2}, file.Watch(time.Second), file.RereadChanged())
 	if got := s.log.Load(); got != 1 {
 		t.Errorf("got %d warnings, want one from the second run", got)
 	}
 }
 
 func TestBackfillWithAnotherPathIsRefusedAndReadWithTheRemedy(t *testing.T) {
-	s := newSeries(t, "the paths have changed")
+	s := newScheduledSeries(t, "the paths have changed")
 	dir := t.TempDir()
 	expect.NoError(t, os.WriteFile(filepath.Join(dir, "march"), bytes.Repeat([]byte("3\n"), 5_000), 0o600))
 	expect.NoError(t, os.WriteFile(filepath.Join(dir, "april"), []byte("4\n"), 0o600))
 	limit := ratelimit.PerSecond(1e6)
 	backfill := func(month string, opts ...runner.Option) *runner.Handle {
 		return s.start(t.Context(), func(j *stream.Job) numbers {
-			return stream.From(j, "in", ratelimit.Limit(file.Source(filepath.Join(dir, month), file.JSONLines[int]()), limit))
+			return stream.From(j, "in", ratelimit.Limit(file.Source(filepath.Join(dir, month), file.JSONLines[int64]()), limit))
 		}, opts...)
 	}
 	expect.NoError(t, limit.Set(10))
@@ -59,22 +59,22 @@ func TestBackfillWithAnotherPathIsRefusedAndReadWithTheRemedy(t *testing.T) {
 	expect.NoError(t, limit.Set(1e6))
 	expect.Error(t, backfill("april").Wait(), "the paths have changed", "--fresh")
 	expect.NoError(t, backfill("march").Wait())
-	all := slices.Repeat([]int{3}, 5_000)
+	all := slices.Repeat([]int64{3}, 5_000)
 	s.want(all)
 	expect.NoError(t, backfill("april", runner.WithFresh()).Wait())
 	s.want(append(all, 4))
 }
 
 func TestSecondsAsMillisecondsAreReportedBySourcesAndAssigners(t *testing.T) {
-	strategy := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) })
-	for name, build := range map[string]func(*series, *stream.Job) numbers{
-		"source": func(s *series, j *stream.Job) numbers { return stream.From(j, "a", s.topic("a"), strategy) },
-		"assigner": func(s *series, j *stream.Job) numbers {
+	strategy := watermark.Monotonous(func(n int64) time.Time { return time.UnixMilli(n) })
+	for name, build := range map[string]func(*scheduledSeries, *stream.Job) numbers{
+		"source": func(s *scheduledSeries, j *stream.Job) numbers { return stream.From(j, "a", s.topic("a"), strategy) },
+		"assigner": func(s *scheduledSeries, j *stream.Job) numbers {
 			return stream.AssignEventTime(stream.From(j, "a", s.topic("a")), "time", strategy)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeries(t, "seem to be seconds")
+			s := newScheduledSeries(t, "seem to be seconds")
 			s.put("a", 0, 1_700_000_000, 1_700_000_010)
 			s.put("a", 1, 1_700_000_000, 1_700_000_010)
 			s.run(func(j *stream.Job) numbers { return build(s, j) })

@@ -1,6 +1,6 @@
 //go:build long
 
-package eventttl
+package eventtime
 
 import (
 	"cmp"
@@ -15,50 +15,54 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// timed is a value with its time. The zero value is absent.
-type timed struct{ n, at int64 }
+// timedNumber is a value with its time. The zero value is absent.
+type timedNumber struct{ n, at int64 }
 
-type modelKey struct {
-	value, sum timed
-	list       []timed
-	entries    [entryKeys]timed
+type ttlModelKey struct {
+	value, sum timedNumber
+	list       []timedNumber
+	entries    [entryKeys]timedNumber
 }
 
-type timer struct {
+type modelTimer struct {
 	at  int64
 	key string
 }
 
-// model is a probe that only hides values, and never removes them.
-type model struct {
+// ttlModel is a stateProbe that only hides values, and never removes them.
+type ttlModel struct {
 	onRead    bool
-	keys      map[string]*modelKey
-	timers    []timer
+	keys      map[string]*ttlModelKey
+	timers    []modelTimer
 	watermark int64
 	out       []string
 }
 
-func newModel(onRead bool) *model { return &model{onRead: onRead, keys: map[string]*modelKey{}} }
+func newTTLModel(onRead bool) *ttlModel {
+	return &ttlModel{onRead: onRead, keys: map[string]*ttlModelKey{}}
+}
 
-// access is a call with the time at, which sees the values at the time now.
-type access struct{ at, now int64 }
+// modelAccess is a call with the time at, which sees the values at the time now.
+type modelAccess struct{ at, now int64 }
 
-func (a access) sees(v timed) bool { return v.n != 0 && v.at+life > a.now }
+func (a modelAccess) sees(v timedNumber) bool { return v.n != 0 && v.at+lifetimeMillis > a.now }
 
-func (a access) set(old timed, n int64) timed { return timed{n, max(old.at, a.at, a.now-life+1)} }
+func (a modelAccess) set(old timedNumber, n int64) timedNumber {
+	return timedNumber{n, max(old.at, a.at, a.now-lifetimeMillis+1)}
+}
 
-func (a access) write(k *modelKey, n int64) {
+func (a modelAccess) write(k *ttlModelKey, n int64) {
 	sum := n
 	if a.sees(k.sum) {
 		sum += k.sum.n
 	}
 	k.value, k.sum = a.set(k.value, n), a.set(k.sum, sum)
-	k.list = append(k.list, a.set(timed{}, n))
+	k.list = append(k.list, a.set(timedNumber{}, n))
 	k.entries[n%entryKeys] = a.set(k.entries[n%entryKeys], n)
 }
 
-func (m *model) emit(key string, a access) {
-	get := func(v *timed) int64 {
+func (m *ttlModel) emit(key string, a modelAccess) {
+	get := func(v *timedNumber) int64 {
 		if !a.sees(*v) {
 			return 0
 		}
@@ -68,7 +72,7 @@ func (m *model) emit(key string, a access) {
 		return v.n
 	}
 	k := m.keys[key]
-	v := view{Value: get(&k.value), Sum: get(&k.sum), Total: get(&k.sum), Entries: map[int64]int64{}}
+	v := stateView{Value: get(&k.value), Sum: get(&k.sum), Total: get(&k.sum), Entries: map[int64]int64{}}
 	for i := range k.list {
 		if n := get(&k.list[i]); n != 0 {
 			v.List, v.Texts = append(v.List, n), append(v.Texts, fmt.Sprint(n))
@@ -82,33 +86,33 @@ func (m *model) emit(key string, a access) {
 	m.out = append(m.out, v.text(key, a.at))
 }
 
-func (m *model) push(e event) {
+func (m *ttlModel) push(e event) {
 	if m.keys[e.Key] == nil {
-		m.keys[e.Key] = &modelKey{}
+		m.keys[e.Key] = &ttlModelKey{}
 	}
-	k, a := m.keys[e.Key], access{e.At, max(e.At, m.watermark)}
+	k, a := m.keys[e.Key], modelAccess{e.At, max(e.At, m.watermark)}
 	switch e.Do {
 	case write:
 		a.write(k, e.N)
 	case replace:
-		var newest timed
+		var newest timedNumber
 		for _, v := range k.list {
 			newest.at = max(newest.at, v.at)
 		}
-		k.list = []timed{a.set(newest, e.N)}
-		k.entries[e.N%entryKeys] = timed{}
+		k.list = []timedNumber{a.set(newest, e.N)}
+		k.entries[e.N%entryKeys] = timedNumber{}
 	case setTimer:
-		m.timers = append(m.timers, timer{e.N, e.Key})
+		m.timers = append(m.timers, modelTimer{e.N, e.Key})
 	}
 	m.emit(e.Key, a)
 }
 
-func (m *model) advance(watermark int64) {
-	slices.SortFunc(m.timers, func(a, b timer) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
+func (m *ttlModel) advance(watermark int64) {
+	slices.SortFunc(m.timers, func(a, b modelTimer) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
 	m.timers = slices.Compact(m.timers)
 	for ; len(m.timers) > 0 && m.timers[0].at <= watermark; m.timers = m.timers[1:] {
 		due := m.timers[0]
-		a := access{due.at, due.at}
+		a := modelAccess{due.at, due.at}
 		m.emit(due.key, a)
 		a.write(m.keys[due.key], 1)
 	}
@@ -117,10 +121,10 @@ func (m *model) advance(watermark int64) {
 
 // randomEvent returns a record after the watermark, now and then far ahead of it.
 func randomEvent(r *rand.Rand, keys int, watermark int64) event {
-	e := event{Key: fmt.Sprint(r.IntN(keys)), At: watermark + 1 + r.Int64N(2*life), N: 1 + r.Int64N(1000)}
-	e.Do = []action{read, read, write, write, write, write, write, replace}[r.IntN(8)]
+	e := event{Key: fmt.Sprint(r.IntN(keys)), At: watermark + 1 + r.Int64N(2*lifetimeMillis), N: 1 + r.Int64N(1000)}
+	e.Do = []probeAction{read, read, write, write, write, write, write, replace}[r.IntN(8)]
 	if r.IntN(40) == 0 {
-		e.At += 5 * life
+		e.At += 5 * lifetimeMillis
 	}
 	return e
 }
@@ -128,14 +132,14 @@ func randomEvent(r *rand.Rand, keys int, watermark int64) event {
 func TestStatesMatchTheModel(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r, m := rand.New(rand.NewPCG(seed, 0)), newModel(seed%2 == 1)
+			r, m := rand.New(rand.NewPCG(seed, 0)), newTTLModel(seed%2 == 1)
 			opts := []state.TTLOption{state.CleanupIncremental(1 + r.IntN(100))}
 			if m.onRead {
 				opts = append(opts, state.OnReadAndWrite)
 			}
-			h := start(t, probing(opts...), streamtest.RestoreWatermarks())
+			h := startTTLHarness(t, probing(opts...), streamtest.RestoreWatermarks())
 			for round := range 120 {
-				watermark := m.watermark + 1 + r.Int64N([]int64{10, life, 3 * life}[r.IntN(3)])
+				watermark := m.watermark + 1 + r.Int64N([]int64{10, lifetimeMillis, 3 * lifetimeMillis}[r.IntN(3)])
 				h.Watermark(time.UnixMilli(watermark))
 				m.advance(watermark)
 				if round%20 == 19 {
@@ -148,9 +152,9 @@ func TestStatesMatchTheModel(t *testing.T) {
 					e := randomEvent(r, 6, watermark)
 					switch r.IntN(10) {
 					case 0:
-						e.Do, e.N = setTimer, e.At+r.Int64N(life)
+						e.Do, e.N = setTimer, e.At+r.Int64N(lifetimeMillis)
 					case 1:
-						e.At = watermark - r.Int64N(min(2*life, watermark))
+						e.At = watermark - r.Int64N(min(2*lifetimeMillis, watermark))
 					}
 					batch[i] = e
 					m.push(e)

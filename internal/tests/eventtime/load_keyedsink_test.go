@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"path/filepath"
@@ -16,7 +16,7 @@ import (
 )
 
 func TestKeyedToKeepsTheOrderThatARebalanceLoses(t *testing.T) {
-	s := newSeries(t, "")
+	s := newScheduledSeries(t, "")
 	const perRun = 10_000
 	err := runner.Run(t.Context(), "spread", func(j *stream.Job) {
 		stream.To(stream.From(j, "a", s.topic("a")), "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(5))
@@ -28,26 +28,26 @@ func TestKeyedToKeepsTheOrderThatARebalanceLoses(t *testing.T) {
 		s.put("a", 0, i*perRun, (i+1)*perRun)
 		s.run(func(j *stream.Job) numbers {
 			in := stream.From(j, "a", s.topic("a"))
-			stream.KeyedTo(byKey(in), "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(subtasks))
+			stream.KeyedTo(byLastDigit(in), "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(subtasks))
 			return in
 		}, runner.WithParallelism(4))
 	}
 	seen := map[int]int{}
 	for _, value := range kafkatest.Values(s.broker.Await("b", 2*perRun)) {
 		n, err := strconv.Atoi(value)
-		if err != nil || n/keys != seen[n%keys] {
-			t.Fatalf("%s follows %d records of its key", value, seen[n%keys])
+		if err != nil || n/priceKeys != seen[n%priceKeys] {
+			t.Fatalf("%s follows %d records of its key", value, seen[n%priceKeys])
 		}
-		seen[n%keys]++
+		seen[n%priceKeys]++
 	}
 }
 
 func TestKeyedToSetsAsideARecordWithoutAKey(t *testing.T) {
-	s, dir := newSeries(t, ""), t.TempDir()
+	s, dir := newScheduledSeries(t, ""), t.TempDir()
 	s.put("a", 0, 0, 10)
 	s.run(func(j *stream.Job) numbers {
 		in := stream.From(j, "a", s.topic("a"))
-		stream.KeyedTo(stream.KeyBy(in, func(n int) int { return 5 / n }), "b", s.keyedSink())
+		stream.KeyedTo(stream.KeyBy(in, func(n int64) int64 { return 5 / n }), "b", s.keyedSink())
 		return in
 	}, runner.WithOption("bad-records.b.dir", dir))
 	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))

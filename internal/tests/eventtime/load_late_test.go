@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"errors"
@@ -38,8 +38,17 @@ func (c *logCount) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// startIn runs a job with a checkpoint directory. stop takes a checkpoint and ends the job.
-func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job), opts ...runner.Option) (h *runner.Handle, stop func()) {
+// wantFirstPrice requires that the first answer of a view has the price n for the key n.
+func wantFirstPrice(t *testing.T, view *table.View[int64, int64], n int) {
+	t.Helper()
+	jobtest.WantFirstAnswer(t, n, func() (int, bool, error) {
+		price, found, err := view.Get(t.Context(), int64(n))
+		return int(price), found, err
+	})
+}
+
+// startLoggedJob runs a job with a checkpoint directory. stop takes a checkpoint and ends the job.
+func startLoggedJob(t *testing.T, dir string, log *logCount, build func(*stream.Job), opts ...runner.Option) (h *runner.Handle, stop func()) {
 	t.Helper()
 	common := []runner.Option{runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir)}
 	h, err := runner.Start(t.Context(), "late", build, append(common, opts...)...)
@@ -55,13 +64,13 @@ func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job), o
 
 func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
 	dir := t.TempDir()
-	view := table.NewView[int, int]()
+	view := table.NewView[int64, int64]()
 	log := &logCount{text: "file.QuietFor"}
 	path := filepath.Join(dir, "prices")
 	expect.NoError(t, os.WriteFile(path, []byte("1\n"), 0o600))
-	h, _ := startIn(t, t.TempDir(), log, func(j *stream.Job) {
-		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
-		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
+	h, _ := startLoggedJob(t, t.TempDir(), log, func(j *stream.Job) {
+		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int64](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
+		table.Serve(table.Latest(byLastDigit(prices), "latest"), "view", view)
 	}, runner.WithLogger(slog.New(slog.NewTextHandler(log, nil))))
 	jobtest.Await(t, "the source reports the wait", func() bool { return log.Load() == 1 })
 	_, err := h.Checkpoint(t.Context())
@@ -70,44 +79,44 @@ func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
 		t.Errorf("got %v, want ErrNotReady", err)
 	}
 	expect.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-2*time.Hour)))
-	jobtest.WantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+	wantFirstPrice(t, view, 1)
 }
 
 func TestLoadDoesNotWaitForAFileThatKeepsGrowing(t *testing.T) {
 	dir := t.TempDir()
-	view := table.NewView[int, int]()
+	view := table.NewView[int64, int64]()
 	log := &logCount{text: "file.QuietFor"}
 	complete, growing := filepath.Join(dir, "complete"), filepath.Join(dir, "growing")
 	expect.NoError(t, os.WriteFile(complete, []byte("1\n"), 0o600))
 	expect.NoError(t, os.WriteFile(growing, []byte("2\n"), 0o600))
-	startIn(t, t.TempDir(), log, func(j *stream.Job) {
-		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
-		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
+	startLoggedJob(t, t.TempDir(), log, func(j *stream.Job) {
+		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int64](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
+		table.Serve(table.Latest(byLastDigit(prices), "latest"), "view", view)
 	}, runner.WithLogger(slog.New(slog.NewTextHandler(log, nil))))
 	jobtest.Await(t, "the source reports the wait", func() bool { return log.Load() == 1 })
 	expect.NoError(t, os.WriteFile(growing, []byte("2\n3\n"), 0o600))
 	expect.NoError(t, os.Chtimes(complete, time.Time{}, time.Now().Add(-2*time.Hour)))
-	jobtest.WantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+	wantFirstPrice(t, view, 1)
 }
 
 func TestTopicThatIsAddedAtARestore(t *testing.T) {
 	broker := kafkatest.Start(t)
 	dir := t.TempDir()
-	view := table.NewView[int, int]()
+	view := table.NewView[int64, int64]()
 	log := &logCount{text: "not part of the initial load"}
 	for _, topic := range []string{"1", "2", "3"} {
 		broker.CreateTopic(topic, 1)
 		broker.Produce(topic, topic)
 	}
 	// A discovery takes much longer than reading a restored split.
-	times := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) })
+	times := watermark.Monotonous(func(n int64) time.Time { return time.UnixMilli(n) })
 	var read atomic.Int64
 	start := func(added ...string) (stop func()) {
-		_, stop = startIn(t, dir, log, func(j *stream.Job) {
-			in := stream.From(j, "prices", kafka.Source("1", codec.JSON[int](), kafka.Brokers(broker.Addr()), kafka.Topics(added...)), times)
-			stream.To(stream.Map(in, func(n int) int { read.Add(1); return n }), "out", connector.Discard[int]())
+		_, stop = startLoggedJob(t, dir, log, func(j *stream.Job) {
+			in := stream.From(j, "prices", kafka.Source("1", codec.JSON[int64](), kafka.Brokers(broker.Addr()), kafka.Topics(added...)), times)
+			stream.To(stream.Map(in, func(n int64) int64 { read.Add(1); return n }), "out", connector.Discard[int64]())
 			if len(added) > 0 {
-				table.Serve(table.Latest(byKey(in), "latest"), "view", view)
+				table.Serve(table.Latest(byLastDigit(in), "latest"), "view", view)
 			}
 		}, runner.WithAllowNonRestoredState()) // The new table lacks the row that was read before it.
 		return stop
@@ -117,7 +126,7 @@ func TestTopicThatIsAddedAtARestore(t *testing.T) {
 	stop()
 
 	stop = start("2")
-	jobtest.WantFirstAnswer(t, 2, func() (int, bool, error) { return view.Get(t.Context(), 2) })
+	wantFirstPrice(t, view, 2)
 	stop()
 
 	start("2", "3")

@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"context"
@@ -31,74 +31,65 @@ import (
 )
 
 // Orders and prices are numbers. The last digit is the key, and the other digits are a price's version.
-type numbers = stream.Stream[int]
+const priceKeys = 10
 
-const keys = 10
-
-func byKey(s numbers) stream.Keyed[int, int] {
-	return stream.KeyBy(s, func(n int) int { return n % keys })
+func byLastDigit(s numbers) stream.Keyed[int64, int64] {
+	return stream.KeyBy(s, func(n int64) int64 { return n % priceKeys })
 }
 
-func below(n int) (all []int) {
-	for i := range n {
-		all = append(all, i)
-	}
-	return all
+// joinPrices emits the number of versions that the price of each order has had.
+func joinPrices(orders, prices numbers, opts ...stream.Option) numbers {
+	return stream.LatestJoin(stream.Connect(byLastDigit(orders), byLastDigit(prices)), "join", stream.KeepForever,
+		func(_, price int64) int64 { return price/priceKeys + 1 }, opts...)
 }
 
-// join emits the number of versions that the price of each order has had.
-func join(orders, prices numbers, opts ...stream.Option) numbers {
-	return stream.LatestJoin(stream.Connect(byKey(orders), byKey(prices)), "join", stream.KeepForever,
-		func(_, price int) int { return price/keys + 1 }, opts...)
-}
-
-type keyedPrices struct{ versions state.Value[int] }
+type keyedPrices struct{ versions state.Value[int64] }
 
 func newKeyedPrices(r *state.Registry) keyedPrices {
-	return keyedPrices{state.ValueIn[int](r, "versions")}
+	return keyedPrices{state.ValueIn[int64](r, "versions")}
 }
 
-func (p keyedPrices) ProcessFirst(ctx *stream.Ctx[int, int], _ int) error {
+func (p keyedPrices) ProcessFirst(ctx *stream.Ctx[int64, int64], _ int64) error {
 	n, err := p.versions.Get()
 	ctx.Emit(n)
 	return err
 }
 
-func (p keyedPrices) ProcessSecond(_ *stream.Ctx[int, int], price int) error {
-	return p.versions.Set(price/keys + 1)
+func (p keyedPrices) ProcessSecond(_ *stream.Ctx[int64, int64], price int64) error {
+	return p.versions.Set(price/priceKeys + 1)
 }
 
-type allPrices[K comparable] struct{ versions state.Broadcast[int, int] }
+type allPrices[K comparable] struct{ versions state.Broadcast[int64, int64] }
 
 func newAllPrices[K comparable](r *state.Registry) allPrices[K] {
-	return allPrices[K]{state.BroadcastIn[int, int](r, "versions")}
+	return allPrices[K]{state.BroadcastIn[int64, int64](r, "versions")}
 }
 
-func (p allPrices[K]) Process(ctx *stream.Ctx[K, int], order int) error {
-	n, _, err := p.versions.Get(order % keys)
+func (p allPrices[K]) Process(ctx *stream.Ctx[K, int64], order int64) error {
+	n, _, err := p.versions.Get(order % priceKeys)
 	ctx.Emit(n)
 	return err
 }
 
-func (p allPrices[K]) ProcessBroadcast(_ *stream.Ctx[K, int], price int) error {
-	return p.versions.Put(price%keys, price/keys+1)
+func (p allPrices[K]) ProcessBroadcast(_ *stream.Ctx[K, int64], price int64) error {
+	return p.versions.Put(price%priceKeys, price/priceKeys+1)
 }
 
-func wantAll(t *testing.T, got []int, n, version int) {
+func wantVersions(t *testing.T, got []int64, n int, version int64) {
 	t.Helper()
-	if !slices.Equal(got, slices.Repeat([]int{version}, n)) {
+	if !slices.Equal(got, slices.Repeat([]int64{version}, n)) {
 		t.Errorf("got %v, want %d times %d", got, n, version)
 	}
 }
 
 func TestOperatorsLoadFirstAcrossCrashesAndRescaling(t *testing.T) {
 	for name, apply := range map[string]func(orders, prices numbers) numbers{
-		"join": func(o, p numbers) numbers { return join(o, p) },
+		"join": func(o, p numbers) numbers { return joinPrices(o, p) },
 		"co-process": func(o, p numbers) numbers {
-			return stream.CoProcess(stream.Connect(byKey(o), byKey(p)), "op", newKeyedPrices, stream.LoadFirst())
+			return stream.CoProcess(stream.Connect(byLastDigit(o), byLastDigit(p)), "op", newKeyedPrices, stream.LoadFirst())
 		},
 		"keyed broadcast": func(o, p numbers) numbers {
-			return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int])
+			return stream.KeyedBroadcastProcess(stream.Connect(byLastDigit(o), stream.Broadcast(p)), "op", newAllPrices[int64])
 		},
 		"broadcast": func(o, p numbers) numbers {
 			return stream.BroadcastProcess(stream.Connect(o, stream.Broadcast(p)), "op", newAllPrices[stream.NoKey])
@@ -106,9 +97,9 @@ func TestOperatorsLoadFirstAcrossCrashesAndRescaling(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := streamtest.Run(t, func(j *stream.Job) numbers {
-				return apply(stream.FromSlice(j, "orders", below(100)), stream.FromSlice(j, "prices", below(20*keys)))
+				return apply(stream.FromSlice(j, "orders", below(100)), stream.FromSlice(j, "prices", below(20*priceKeys)))
 			}, streamtest.Parallelism(2), streamtest.CheckpointEvery(40), streamtest.AtRecord(90).Then(3), streamtest.AtRecord(170).Then(1))
-			wantAll(t, got, 100, 20)
+			wantVersions(t, got, 100, 20)
 		})
 	}
 }
@@ -120,37 +111,37 @@ func newSignedPrices(r *state.Registry) signedPrices {
 	return signedPrices{newAllPrices[stream.NoKey](r)}
 }
 
-func (p signedPrices) Process(ctx *stream.Ctx[stream.NoKey, int], order int) error {
-	n, _, err := p.versions.Get(order % keys)
+func (p signedPrices) Process(ctx *stream.Ctx[stream.NoKey, int64], order int64) error {
+	n, _, err := p.versions.Get(order % priceKeys)
 	if n == 20 {
 		ctx.Emit(order)
 	}
 	return err
 }
 
-// twice looks up each order in two operators in a row.
-func twice(id string, orders, first, second numbers) numbers {
+// lookUpTwice looks up each order in two operators in a row.
+func lookUpTwice(id string, orders, first, second numbers) numbers {
 	signed := stream.BroadcastProcess(stream.Connect(orders, stream.Broadcast(first)), id+"-sign", newSignedPrices)
-	return stream.KeyedBroadcastProcess(stream.Connect(byKey(signed), stream.Broadcast(second)), id+"-price", newAllPrices[int])
+	return stream.KeyedBroadcastProcess(stream.Connect(byLastDigit(signed), stream.Broadcast(second)), id+"-price", newAllPrices[int64])
 }
 
 func TestOneStreamLoadsFirstForOperatorsInARow(t *testing.T) {
 	for name, apply := range map[string]func(orders, a, b numbers) numbers{
 		"one stream": func(o, a, b numbers) numbers {
-			stream.To(b, "unused", collect.New[int]())
-			return stream.Union(twice("x", o, a, a), twice("y", o, a, a))
+			stream.To(b, "unused", collect.New[int64]())
+			return stream.Union(lookUpTwice("x", o, a, a), lookUpTwice("y", o, a, a))
 		},
 		"two streams in both orders": func(o, a, b numbers) numbers {
-			return stream.Union(twice("x", o, a, b), twice("y", o, b, a))
+			return stream.Union(lookUpTwice("x", o, a, b), lookUpTwice("y", o, b, a))
 		},
 	} {
 		for _, parallelism := range []int{1, 16} {
 			t.Run(fmt.Sprint(name, "/", parallelism), func(t *testing.T) {
 				got := streamtest.Run(t, func(j *stream.Job) numbers {
-					prices := func(id string) numbers { return stream.FromSlice(j, id, below(20*keys)) }
+					prices := func(id string) numbers { return stream.FromSlice(j, id, below(20*priceKeys)) }
 					return apply(stream.FromSlice(j, "orders", below(100)), prices("a"), prices("b"))
 				}, streamtest.Parallelism(parallelism), streamtest.CheckpointEvery(40), streamtest.AtRecord(90).Then(3), streamtest.AtRecord(170).Then(parallelism))
-				wantAll(t, got, 200, 20)
+				wantVersions(t, got, 200, 20)
 			})
 		}
 	}
@@ -158,7 +149,7 @@ func TestOneStreamLoadsFirstForOperatorsInARow(t *testing.T) {
 
 func TestSourcesReportTheirLoad(t *testing.T) {
 	const versions = 300
-	prices, values := below(versions*keys), codec.JSON[int]()
+	prices, values := below(versions*priceKeys), codec.JSON[int64]()
 	lines := strings.Fields(strings.Trim(fmt.Sprint(prices), "[]"))
 	broker, dir := kafkatest.Start(t), t.TempDir()
 	broker.CreateTopic("prices", 1) // The other readers get no partition.
@@ -169,9 +160,9 @@ func TestSourcesReportTheirLoad(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "prices"), []byte(strings.Join(lines, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	pushed := streamtest.NewSource[int](t)
+	pushed := streamtest.NewSource[int64](t)
 	pushed.Push(prices...)
-	aligned := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) }).Align("group", time.Millisecond)
+	aligned := watermark.Monotonous(func(n int64) time.Time { return time.UnixMilli(n) }).Align("group", time.Millisecond)
 	for name, read := range map[string]func(*stream.Job) numbers{
 		"kafka":   func(j *stream.Job) numbers { return stream.From(j, "prices", topic) },
 		"aligned": func(j *stream.Job) numbers { return stream.FromSlice(j, "prices", prices, aligned) },
@@ -182,41 +173,43 @@ func TestSourcesReportTheirLoad(t *testing.T) {
 			return stream.From(j, "prices", ratelimit.Limit(topic, ratelimit.PerSecond(1e5)))
 		},
 		"hybrid": func(j *stream.Job) numbers {
-			return stream.From(j, "prices", hybrid.Then(hybrid.New(datagen.FromSlice([]int{})), topic))
+			return stream.From(j, "prices", hybrid.Then(hybrid.New(datagen.FromSlice([]int64{})), topic))
 		},
 		"watched files": func(j *stream.Job) numbers {
-			return stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Hour)))
+			return stream.From(j, "prices", file.Source(dir, file.JSONLines[int64](), file.Watch(time.Hour)))
 		},
 		"asynchronous calls": func(j *stream.Job) numbers {
-			return stream.AsyncMap(pushed.Stream(j, "prices"), "call", func(_ context.Context, n int) (int, error) { return n, nil }, stream.Parallelism(1))
+			return stream.AsyncMap(pushed.Stream(j, "prices"), "call", func(_ context.Context, n int64) (int64, error) { return n, nil }, stream.Parallelism(1))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			job := streamtest.Start(t, func(j *stream.Job) numbers {
-				return join(stream.FromSlice(j, "orders", below(keys), aligned), read(j))
+				return joinPrices(stream.FromSlice(j, "orders", below(priceKeys), aligned), read(j))
 			}, streamtest.Parallelism(3))
-			wantAll(t, job.Next(keys), keys, versions)
+			wantVersions(t, job.Next(priceKeys), priceKeys, versions)
 		})
 	}
 }
 
 func TestHarnessKeepsTheOrderOfTheTest(t *testing.T) {
-	h := streamtest.NewConnected(t, func(o, p numbers) numbers { return join(o, p) })
+	h := streamtest.NewConnected(t, func(o, p numbers) numbers { return joinPrices(o, p) })
 	h.PushSecond(0, 10)
 	h.Push(0)
 	h.Expect(2)
 }
 
 func heldPrices(j *stream.Job, gate *jobtest.Gate) numbers {
-	return jobtest.Splits(j, "prices", 0, []jobtest.Item[int]{jobtest.R(0, 0), jobtest.R(1, 0), jobtest.Hold[int](gate), jobtest.R(10, 0), jobtest.R(11, 0)})
+	return jobtest.Splits(j, "prices", 0, []jobtest.Item[int64]{
+		jobtest.R[int64](0, 0), jobtest.R[int64](1, 0), jobtest.Hold[int64](gate), jobtest.R[int64](10, 0), jobtest.R[int64](11, 0),
+	})
 }
 
 func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
 	gate := jobtest.NewGate()
-	out := collect.New[int]()
+	out := collect.New[int64]()
 	done := make(chan error)
 	job := jobtest.Job(t, local.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
-		stream.To(join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate)), "out", out)
+		stream.To(joinPrices(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate)), "out", out)
 	})
 	go func() { done <- job.Run(t.Context()) }()
 	<-gate.Reached()
@@ -233,19 +226,21 @@ func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
 
 func TestMistakesAreBuildErrors(t *testing.T) {
 	for want, apply := range map[string]func(a, b numbers) numbers{
-		`source "a" must wait`: func(a, b numbers) numbers { return join(a, stream.Union(a, b), stream.LoadFirst()) },
+		`source "a" must wait`: func(a, b numbers) numbers { return joinPrices(a, stream.Union(a, b), stream.LoadFirst()) },
 		`source "b" must wait`: func(a, b numbers) numbers {
-			return stream.Union(join(a, b, stream.LoadFirst()), stream.CoProcess(stream.Connect(byKey(b), byKey(a)), "op", newKeyedPrices, stream.LoadFirst()))
+			return stream.Union(joinPrices(a, b, stream.LoadFirst()),
+				stream.CoProcess(stream.Connect(byLastDigit(b), byLastDigit(a)), "op", newKeyedPrices, stream.LoadFirst()))
 		},
 		"to that operator too": func(a, b numbers) numbers {
-			priced := stream.CoProcess(stream.Connect(byKey(a), byKey(b)), "op", newKeyedPrices)
-			return join(priced, b, stream.LoadFirst())
+			priced := stream.CoProcess(stream.Connect(byLastDigit(a), byLastDigit(b)), "op", newKeyedPrices)
+			return joinPrices(priced, b, stream.LoadFirst())
 		},
 		`"x-price": source "b"`: func(a, b numbers) numbers {
 			signed := stream.BroadcastProcess(stream.Connect(a, stream.Broadcast(b)), "sign", newSignedPrices)
-			return stream.KeyedBroadcastProcess(stream.Connect(byKey(stream.Union(signed, b)), stream.Broadcast(b)), "x-price", newAllPrices[int], stream.LoadFirst())
+			return stream.KeyedBroadcastProcess(stream.Connect(byLastDigit(stream.Union(signed, b)), stream.Broadcast(b)), "x-price",
+				newAllPrices[int64], stream.LoadFirst())
 		},
-		"LoadFirst is an option of": func(a, _ numbers) numbers { return stream.Map(a, func(n int) int { return n }, stream.LoadFirst()) },
+		"LoadFirst is an option of": func(a, _ numbers) numbers { return stream.Map(a, func(n int64) int64 { return n }, stream.LoadFirst()) },
 	} {
 		j := stream.NewJob("test")
 		stream.Print(apply(stream.FromSlice(j, "a", below(1)), stream.FromSlice(j, "b", below(1))), "")

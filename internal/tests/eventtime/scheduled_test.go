@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"context"
@@ -33,38 +33,37 @@ import (
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
-	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
-// series runs a job again and again in one directory. Its topics a and b have two partitions each.
-type series struct {
+// scheduledSeries runs a job again and again in one directory. Its topics a and b have two partitions each.
+type scheduledSeries struct {
 	*testing.T
 	dir    string
 	broker *kafkatest.Broker
 	client *kgo.Client
-	out    *collect.Sink[int]
+	out    *collect.Sink[int64]
 	log    *logCount
 }
 
-// newSeries marks the test as parallel. The series counts the warnings that contain warning.
-func newSeries(t *testing.T, warning string) *series {
+// newScheduledSeries marks the test as parallel. The series counts the warnings that contain warning.
+func newScheduledSeries(t *testing.T, warning string) *scheduledSeries {
 	t.Parallel()
-	s := &series{T: t, dir: t.TempDir(), broker: kafkatest.Start(t), out: collect.NewExactlyOnce[int](), log: &logCount{text: warning}}
+	s := &scheduledSeries{T: t, dir: t.TempDir(), broker: kafkatest.Start(t), out: collect.NewExactlyOnce[int64](), log: &logCount{text: warning}}
 	s.broker.CreateTopic("a", 2)
 	s.broker.CreateTopic("b", 2)
 	s.client = s.newClient()
 	return s
 }
 
-func (s *series) newClient(opts ...kgo.Opt) *kgo.Client {
+func (s *scheduledSeries) newClient(opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(s.broker.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	expect.NoError(s.T, err)
 	s.Cleanup(client.Close)
 	return client
 }
 
-func produce(ctx context.Context, client *kgo.Client, topic string, partition int32, first, end int) error {
+func produceNumbers(ctx context.Context, client *kgo.Client, topic string, partition int32, first, end int) error {
 	var records []*kgo.Record
 	for n := first; n < end; n++ {
 		records = append(records, &kgo.Record{Topic: topic, Partition: partition, Value: []byte(strconv.Itoa(n))})
@@ -73,17 +72,17 @@ func produce(ctx context.Context, client *kgo.Client, topic string, partition in
 }
 
 // put writes the numbers from first up to end.
-func (s *series) put(topic string, partition int32, first, end int) {
+func (s *scheduledSeries) put(topic string, partition int32, first, end int) {
 	s.Helper()
-	expect.NoError(s.T, produce(s.Context(), s.client, topic, partition, first, end))
+	expect.NoError(s.T, produceNumbers(s.Context(), s.client, topic, partition, first, end))
 }
 
-func (s *series) topic(name string, opts ...kafka.SourceOption) *kafka.TopicSource[int] {
-	return kafka.Source(name, codec.JSON[int](), append(opts, kafka.Brokers(s.broker.Addr()))...)
+func (s *scheduledSeries) topic(name string, opts ...kafka.SourceOption) *kafka.TopicSource[int64] {
+	return kafka.Source(name, codec.JSON[int64](), append(opts, kafka.Brokers(s.broker.Addr()))...)
 }
 
 // start begins a run whose results go to s.out.
-func (s *series) start(ctx context.Context, build func(*stream.Job) numbers, opts ...runner.Option) *runner.Handle {
+func (s *scheduledSeries) start(ctx context.Context, build func(*stream.Job) numbers, opts ...runner.Option) *runner.Handle {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	h, err := runner.Start(ctx, "series", func(j *stream.Job) { stream.To(build(j), "out", s.out) }, append([]runner.Option{
@@ -104,31 +103,28 @@ func (s *series) start(ctx context.Context, build func(*stream.Job) numbers, opt
 var untilCaughtUp = runner.WithOption("execution.until-caught-up", "true")
 
 // run makes one scheduled run.
-func (s *series) run(build func(*stream.Job) numbers, opts ...runner.Option) {
+func (s *scheduledSeries) run(build func(*stream.Job) numbers, opts ...runner.Option) {
 	s.Helper()
 	expect.NoError(s.T, s.start(s.Context(), build, append(opts, untilCaughtUp)...).Wait())
 }
 
 // want compares the output of all runs, in any order.
-func (s *series) want(values []int) {
+func (s *scheduledSeries) want(values []int64) {
 	s.Helper()
 	if got := slices.Sorted(slices.Values(s.out.Values())); !slices.Equal(got, values) {
 		s.Fatalf("got %d results, want %d: %.500s", len(got), len(values), fmt.Sprint(got))
 	}
 }
 
-// inSeconds takes a number for its event time in seconds.
-var inSeconds = watermark.Monotonous(func(n int) time.Time { return time.Unix(int64(n), 0) })
-
 // perTen counts the numbers of each 10 seconds.
 func perTen(in numbers) numbers {
-	return stream.Aggregate(stream.KeyBy(in, func(int) int { return 0 }), "count", window.Tumbling(10*time.Second), agg.Count[int](),
-		func(_ int, _ window.Span, n int64) int { return int(n) })
+	return stream.Aggregate(stream.KeyBy(in, func(int64) int64 { return 0 }), "count", window.Tumbling(10*time.Second), agg.Count[int64](),
+		func(_ int64, _ window.Span, n int64) int64 { return n })
 }
 
 func TestBacklogIsReadFirstAfterDowntime(t *testing.T) {
 	broadcast := func(o, p numbers) numbers {
-		return stream.KeyedBroadcastProcess(stream.Connect(byKey(o), stream.Broadcast(p)), "op", newAllPrices[int])
+		return stream.KeyedBroadcastProcess(stream.Connect(byLastDigit(o), stream.Broadcast(p)), "op", newAllPrices[int64])
 	}
 	for name, c := range map[string]struct {
 		apply     func(orders, prices numbers) numbers
@@ -136,21 +132,21 @@ func TestBacklogIsReadFirstAfterDowntime(t *testing.T) {
 	}{
 		"broadcast":     {apply: broadcast},
 		"scheduled run": {apply: broadcast, scheduled: true},
-		"join":          {apply: func(o, p numbers) numbers { return join(o, p) }},
+		"join":          {apply: func(o, p numbers) numbers { return joinPrices(o, p) }},
 		"table": {apply: func(o, p numbers) numbers {
-			return table.Enrich(byKey(o), table.Latest(byKey(p), "latest"), "op", func(_ int, price *int) int { return *price/keys + 1 })
+			return table.Enrich(byLastDigit(o), table.Latest(byLastDigit(p), "latest"), "op", func(_ int64, price *int64) int64 { return *price/priceKeys + 1 })
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeries(t, "backlog")
+			s := newScheduledSeries(t, "backlog")
 			build := func(j *stream.Job) numbers {
 				return c.apply(stream.From(j, "a", s.topic("a")), stream.From(j, "b", ratelimit.Limit(s.topic("b"), ratelimit.PerSecond(20_000))))
 			}
-			var want []int
+			var want []int64
 			for i, parallelism := range []int{2, 16, 3} {
-				s.put("b", 0, i*300*keys, (i+1)*300*keys)
-				s.put("a", 0, 0, keys)
-				want = append(want, slices.Repeat([]int{(i + 1) * 300}, keys)...)
+				s.put("b", 0, i*300*priceKeys, (i+1)*300*priceKeys)
+				s.put("a", 0, 0, priceKeys)
+				want = append(want, slices.Repeat([]int64{int64(i+1) * 300}, priceKeys)...)
 				if c.scheduled {
 					s.run(build, runner.WithParallelism(parallelism))
 				} else {
@@ -169,16 +165,16 @@ func TestBacklogIsReadFirstAfterDowntime(t *testing.T) {
 
 // Each run is first killed at a record. A window is open at the end of each run.
 func TestScheduledRunsGiveTheOutputOfOneJob(t *testing.T) {
-	for name, read := range map[string]func(*series, *stream.Job) numbers{
-		"kafka": func(s *series, j *stream.Job) numbers { return stream.From(j, "a", s.topic("a"), inSeconds) },
-		"awaited discovery": func(s *series, j *stream.Job) numbers {
-			return stream.From(j, "a", s.topic("a", kafka.DiscoverEvery(time.Hour)), inSeconds)
+	for name, read := range map[string]func(*scheduledSeries, *stream.Job) numbers{
+		"kafka": func(s *scheduledSeries, j *stream.Job) numbers { return stream.From(j, "a", s.topic("a"), inOrder) },
+		"awaited discovery": func(s *scheduledSeries, j *stream.Job) numbers {
+			return stream.From(j, "a", s.topic("a", kafka.DiscoverEvery(time.Hour)), inOrder)
 		},
-		"hybrid": func(s *series, j *stream.Job) numbers {
-			return stream.From(j, "a", hybrid.Then(hybrid.New(datagen.FromSlice([]int{})), s.topic("a")), inSeconds)
+		"hybrid": func(s *scheduledSeries, j *stream.Job) numbers {
+			return stream.From(j, "a", hybrid.Then(hybrid.New(datagen.FromSlice([]int64{})), s.topic("a")), inOrder)
 		},
-		"asynchronous calls": func(s *series, j *stream.Job) numbers {
-			return stream.AsyncMap(stream.From(j, "a", s.topic("a"), inSeconds), "call", func(ctx context.Context, n int) (int, error) {
+		"asynchronous calls": func(s *scheduledSeries, j *stream.Job) numbers {
+			return stream.AsyncMap(stream.From(j, "a", s.topic("a"), inOrder), "call", func(ctx context.Context, n int64) (int64, error) {
 				select {
 				case <-time.After(20 * time.Millisecond): // The calls are pending when the source has caught up.
 				case <-ctx.Done():
@@ -188,12 +184,12 @@ func TestScheduledRunsGiveTheOutputOfOneJob(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeries(t, "late")
+			s := newScheduledSeries(t, "late")
 			var killAt atomic.Int64
 			errKilled := errors.New("killed")
 			build := func(j *stream.Job) numbers {
-				return perTen(stream.TryMap(read(s, j), func(n int) (int, error) {
-					if int64(n) == killAt.Load() {
+				return perTen(stream.TryMap(read(s, j), func(n int64) (int64, error) {
+					if n == killAt.Load() {
 						return 0, errKilled
 					}
 					return n, nil
@@ -206,26 +202,26 @@ func TestScheduledRunsGiveTheOutputOfOneJob(t *testing.T) {
 				expect.ErrorIs(t, s.start(t.Context(), build, untilCaughtUp).Wait(), errKilled)
 				killAt.Store(-1)
 				s.run(build, runner.WithParallelism(parallelism))
-				s.want(slices.Repeat([]int{20}, ((i+1)*205-1)/10))
+				s.want(slices.Repeat([]int64{20}, ((i+1)*205-1)/10))
 			}
 			s.run(build)
-			s.want(slices.Repeat([]int{20}, 61))
+			s.want(slices.Repeat([]int64{20}, 61))
 		})
 	}
 }
 
 func TestScheduledRunsCountTheirPausesAsQuietTime(t *testing.T) {
 	const timeout = 4 * time.Second
-	for name, read := range map[string]func(*series, *stream.Job) numbers{
-		"source": func(s *series, j *stream.Job) numbers {
-			return stream.From(j, "a", s.topic("a"), inSeconds.Idle(timeout))
+	for name, read := range map[string]func(*scheduledSeries, *stream.Job) numbers{
+		"source": func(s *scheduledSeries, j *stream.Job) numbers {
+			return stream.From(j, "a", s.topic("a"), inOrder.Idle(timeout))
 		},
-		"assigner": func(s *series, j *stream.Job) numbers {
-			return stream.AssignEventTime(stream.From(j, "a", s.topic("a")), "time", inSeconds.Idle(timeout))
+		"assigner": func(s *scheduledSeries, j *stream.Job) numbers {
+			return stream.AssignEventTime(stream.From(j, "a", s.topic("a")), "time", inOrder.Idle(timeout))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeries(t, "late")
+			s := newScheduledSeries(t, "late")
 			build := func(j *stream.Job) numbers { return perTen(read(s, j)) }
 			s.put("a", 0, 0, 25)
 			s.run(build)
@@ -233,15 +229,15 @@ func TestScheduledRunsCountTheirPausesAsQuietTime(t *testing.T) {
 			for _, end := range []int{45, 65} {
 				s.put("a", 0, end-20, end)
 				s.run(build)
-				s.want(slices.Repeat([]int{10}, end/10))
+				s.want(slices.Repeat([]int64{10}, end/10))
 			}
 		})
 	}
 }
 
 func TestScheduledRunEndsAlthoughAlignedSplitsEndAtOtherTimes(t *testing.T) {
-	s := newSeries(t, "late")
-	aligned := inSeconds.Align("all", time.Second)
+	s := newScheduledSeries(t, "late")
+	aligned := inOrder.Align("all", time.Second)
 	build := func(j *stream.Job) numbers {
 		return stream.Union(stream.From(j, "a", s.topic("a"), aligned), stream.From(j, "b", s.topic("b"), aligned))
 	}
@@ -262,17 +258,17 @@ func TestScheduledRunEndsAlthoughAlignedSplitsEndAtOtherTimes(t *testing.T) {
 func TestScheduledRunEndsAlthoughItsInputKeepsGrowing(t *testing.T) {
 	for _, source := range []string{"kafka", "files"} {
 		t.Run(source, func(t *testing.T) {
-			s, dir := newSeries(t, "late"), t.TempDir()
+			s, dir := newScheduledSeries(t, "late"), t.TempDir()
 			write := func(n int) error {
 				if source == "kafka" {
-					return produce(t.Context(), s.client, "a", 0, n, n+1)
+					return produceNumbers(t.Context(), s.client, "a", 0, n, n+1)
 				}
 				hidden := filepath.Join(dir, ".new")
 				return errors.Join(os.WriteFile(hidden, []byte(strconv.Itoa(n)), 0o600), os.Rename(hidden, filepath.Join(dir, fmt.Sprintf("%06d", n))))
 			}
 			var mu sync.Mutex
 			written := 0
-			writeNext := func(n int) (int, error) {
+			writeNext := func(n int64) (int64, error) {
 				mu.Lock()
 				defer mu.Unlock()
 				written++
@@ -286,7 +282,7 @@ func TestScheduledRunEndsAlthoughItsInputKeepsGrowing(t *testing.T) {
 				if source == "kafka" {
 					return stream.From(j, "in", s.topic("a"))
 				}
-				return stream.From(j, "in", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond)))
+				return stream.From(j, "in", file.Source(dir, file.JSONLines[int64](), file.Watch(time.Millisecond)))
 			}
 			for range 2 {
 				before := written
@@ -302,11 +298,11 @@ func TestScheduledRunEndsAlthoughItsInputKeepsGrowing(t *testing.T) {
 }
 
 func TestScheduledRunWaitsForATransactionThatWasOpenAtItsStart(t *testing.T) {
-	s := newSeries(t, "waits for a Kafka transaction")
+	s := newScheduledSeries(t, "waits for a Kafka transaction")
 	producer := s.newClient(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*time.Minute))
 	s.put("a", 0, 0, 10)
 	expect.NoError(t, producer.BeginTransaction())
-	expect.NoError(t, produce(t.Context(), producer, "a", 0, 100, 110))
+	expect.NoError(t, produceNumbers(t.Context(), producer, "a", 0, 100, 110))
 	s.put("a", 0, 10, 20)
 	h := s.start(t.Context(), func(j *stream.Job) numbers { return stream.From(j, "a", s.topic("a")) }, untilCaughtUp)
 	jobtest.Await(t, "the run warns", func() bool { return s.log.Load() > 0 })
@@ -315,30 +311,32 @@ func TestScheduledRunWaitsForATransactionThatWasOpenAtItsStart(t *testing.T) {
 	s.want(below(20))
 }
 
-// reminder emits each key from a processing-time timer, after the number of hours that its record gives.
-type reminder struct{ timers state.Timers }
+// hourReminder emits each key from a processing-time timer, after the number of hours that its record gives.
+type hourReminder struct{ timers state.Timers }
 
-func (r reminder) Process(_ *stream.Ctx[int, int], hours int) error {
+func (r hourReminder) Process(_ *stream.Ctx[int64, int64], hours int64) error {
 	return r.timers.Set(time.Now().Add(time.Duration(hours)*time.Hour - time.Second))
 }
 
-func (reminder) OnTimer(ctx *stream.Ctx[int, int], _ time.Time) error {
+func (hourReminder) OnTimer(ctx *stream.Ctx[int64, int64], _ time.Time) error {
 	ctx.Emit(ctx.Key())
 	return nil
 }
 
 func TestScheduledRunFiresOnlyTheTimersThatAreDue(t *testing.T) {
-	s := newSeries(t, "late")
+	s := newScheduledSeries(t, "late")
 	s.put("a", 0, 0, 2)
 	s.run(func(j *stream.Job) numbers {
-		return stream.Process(byKey(stream.From(j, "a", s.topic("a"))), "remind", func(r *state.Registry) reminder { return reminder{state.ProcessingTimers(r)} })
+		return stream.Process(byLastDigit(stream.From(j, "a", s.topic("a"))), "remind", func(r *state.Registry) hourReminder {
+			return hourReminder{state.ProcessingTimers(r)}
+		})
 	})
-	s.want([]int{0})
+	s.want([]int64{0})
 }
 
 // Fencing needs every record of the ledger, of which a run adds four. A start reads only the last few.
 func TestScheduledRunsLeaveOnlyTheirLedgerRecords(t *testing.T) {
-	s := newSeries(t, "late")
+	s := newScheduledSeries(t, "late")
 	var counts []int
 	for i := range 12 {
 		s.put("a", 0, i, i+1)
@@ -354,7 +352,7 @@ func TestScheduledRunsLeaveOnlyTheirLedgerRecords(t *testing.T) {
 }
 
 func TestFinishedJobWithUntilLatestNamesTheFlag(t *testing.T) {
-	s := newSeries(t, "--until-caught-up")
+	s := newScheduledSeries(t, "--until-caught-up")
 	for i := range 2 {
 		s.put("a", 0, i*10, (i+1)*10)
 		h := s.start(t.Context(), func(j *stream.Job) numbers { return stream.From(j, "a", s.topic("a", kafka.Until(kafka.Latest()))) })
@@ -369,10 +367,10 @@ func TestFinishedJobWithUntilLatestNamesTheFlag(t *testing.T) {
 }
 
 func TestScheduledRunIsRefusedWithTheReason(t *testing.T) {
-	s := newSeries(t, "late")
-	endless := datagen.Source(-1, func(int64) int { return 0 })
+	s := newScheduledSeries(t, "late")
+	endless := datagen.Source(-1, func(int64) int64 { return 0 })
 	run := func(read func(*stream.Job) numbers, opts ...runner.Option) error {
-		return runner.Run(t.Context(), "refused", func(j *stream.Job) { stream.To(read(j), "out", collect.New[int]()) }, append(opts, untilCaughtUp)...)
+		return runner.Run(t.Context(), "refused", func(j *stream.Job) { stream.To(read(j), "out", collect.New[int64]()) }, append(opts, untilCaughtUp)...)
 	}
 	dir := runner.WithOption("execution.checkpointing.dir", s.dir)
 	expect.Error(t, run(func(j *stream.Job) numbers { return stream.From(j, "a", endless) }, dir), `source "a" is unbounded`, "BacklogReporter")

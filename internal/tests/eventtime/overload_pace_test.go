@@ -1,6 +1,6 @@
 //go:build long
 
-package overload_test
+package eventtime
 
 import (
 	"context"
@@ -26,10 +26,8 @@ import (
 	"github.com/weirstream/weir/table"
 )
 
-func sameNumber(n int64) int64 { return n }
-
-// startJob starts a job that does not restart. It has one subtask and no periodic checkpoints unless opts say otherwise.
-func startJob(t *testing.T, build func(*stream.Job), dir string, opts ...runner.Option) *runner.Handle {
+// startWithoutRestarts starts a job that does not restart. It has one subtask and no periodic checkpoints unless opts say otherwise.
+func startWithoutRestarts(t *testing.T, build func(*stream.Job), dir string, opts ...runner.Option) *runner.Handle {
 	t.Helper()
 	defaults := []runner.Option{
 		runner.WithOption("execution.fail-if-interrupted", "false"), // The tests stop bounded sources early.
@@ -44,8 +42,8 @@ func startJob(t *testing.T, build func(*stream.Job), dir string, opts ...runner.
 func TestStopDuringTheLoadOfTables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int64
-		h := startJob(t, func(j *stream.Job) {
-			rows := table.Latest(stream.KeyBy(stream.From(j, "in", datagen.Source(1e8, sameNumber)), sameNumber), "rows")
+		h := startWithoutRestarts(t, func(j *stream.Job) {
+			rows := table.Latest(stream.KeyBy(stream.From(j, "in", datagen.Source(1e8, same)), same), "rows")
 			table.Serve(table.JoinOn(rows, rows, "join", func(n int64) (int64, bool) { return n, true }, func(a, _ int64) int64 {
 				backoff.Sleep(t.Context(), 5*time.Millisecond)
 				calls.Add(1)
@@ -65,12 +63,12 @@ func TestAWriteAheadSinkSetsAPace(t *testing.T) {
 	for mode, want := range map[string]bool{"auto": true, "never": false} {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
-			h := startJob(t, func(j *stream.Job) {
+			h := startWithoutRestarts(t, func(j *stream.Job) {
 				upload := writeahead.Idempotent(codec.Int64(), func(ctx context.Context, b *writeahead.Batch[int64]) error {
 					backoff.Sleep(ctx, 3*time.Second)
 					return b.Records(ctx, func(int64, int64) error { return nil })
 				})
-				stream.To(stream.From(j, "in", datagen.Source(100, sameNumber, datagen.Rate(10))), "upload", upload)
+				stream.To(stream.From(j, "in", datagen.Source(100, same, datagen.Rate(10))), "upload", upload)
 			}, t.TempDir(),
 				runner.WithOption("execution.checkpointing.interval", "1s"),
 				runner.WithOption("execution.checkpointing.commit-pace", mode),
@@ -84,23 +82,23 @@ func TestAWriteAheadSinkSetsAPace(t *testing.T) {
 	}
 }
 
-// loads is an exactly-once sink whose commit takes took(n) for n checkpoints with output.
-type loads struct {
+// uploadSink is an exactly-once sink whose commit takes took(n) for n checkpoints with output.
+type uploadSink struct {
 	*collect.Sink[int64]
 	took func(n int) time.Duration
 }
 
-type loader struct {
+type uploadWriter struct {
 	connector.Committer[collect.Committable]
 	took func(n int) time.Duration
 }
 
-func (l loads) NewCommitter(ctx connector.CommitterContext) (connector.Committer[collect.Committable], error) {
+func (l uploadSink) NewCommitter(ctx connector.CommitterContext) (connector.Committer[collect.Committable], error) {
 	c, err := l.Sink.NewCommitter(ctx)
-	return loader{c, l.took}, err
+	return uploadWriter{c, l.took}, err
 }
 
-func (l loader) Commit(ctx context.Context, all []collect.Committable) error {
+func (l uploadWriter) Commit(ctx context.Context, all []collect.Committable) error {
 	if len(all) > 0 {
 		backoff.Sleep(ctx, l.took(len(all)))
 	}
@@ -108,14 +106,14 @@ func (l loader) Commit(ctx context.Context, all []collect.Committable) error {
 }
 
 // uploads returns a sink that needs each to commit the records of each checkpoint.
-func uploads(each time.Duration) loads {
-	return loads{collect.NewExactlyOnce[int64](), func(n int) time.Duration { return time.Duration(n) * each }}
+func uploads(each time.Duration) uploadSink {
+	return uploadSink{collect.NewExactlyOnce[int64](), func(n int) time.Duration { return time.Duration(n) * each }}
 }
 
 func TestStopAfterSteadySendsToASlowSink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := funcsource.New[int64]()
-		h := startJob(t, func(j *stream.Job) {
+		h := startWithoutRestarts(t, func(j *stream.Job) {
 			stream.To(stream.From(j, "in", in), "out", uploads(2*time.Second))
 		}, t.TempDir(), runner.WithOption("execution.checkpointing.interval", "1s"))
 		expect.NoError(t, h.WaitRunning(t.Context()))
@@ -144,7 +142,7 @@ func sendInRounds(t *testing.T, to func(stream.Stream[int64]), rounds ...int) (l
 		in := funcsource.New[int64]()
 		interval := runner.WithOption("execution.checkpointing.interval", "10s")
 		build := func(j *stream.Job) { to(stream.From(j, "in", in)) }
-		h := startJob(t, build, t.TempDir(), interval)
+		h := startWithoutRestarts(t, build, t.TempDir(), interval)
 		expect.NoError(t, h.WaitRunning(t.Context()))
 		expect.NoError(t, in.Send(t.Context(), 0))
 		const untilCommitted = 3 * time.Minute
@@ -171,7 +169,7 @@ const (
 )
 
 func TestSendBesideASinkWithOneSlowCommitForAll(t *testing.T) {
-	out := loads{collect.NewExactlyOnce[int64](), func(int) time.Duration { return slowCommit }}
+	out := uploadSink{collect.NewExactlyOnce[int64](), func(int) time.Duration { return slowCommit }}
 	waits := sendInRounds(t, func(s stream.Stream[int64]) { stream.To(s, "out", out) }, 8, 8)
 	if slices.Max(waits) > limitedWait {
 		t.Errorf("the longest waits are %v, want at most 5s", waits)
@@ -201,7 +199,7 @@ func TestSendWaitsInFullForAWriteAheadSink(t *testing.T) {
 func TestSendDuringTwoSlowCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := funcsource.New[int64]()
-		h := startJob(t, func(j *stream.Job) {
+		h := startWithoutRestarts(t, func(j *stream.Job) {
 			few := stream.Filter(stream.From(j, "in", in), func(n int64) bool { return n < 2 })
 			stream.To(few, "out", uploads(2*time.Second))
 		}, t.TempDir(), runner.WithOption("execution.checkpointing.interval", "300ms"))

@@ -1,7 +1,6 @@
 //go:build long
 
-// Package overload_test runs jobs of which one part is slow, on a simulated clock.
-package overload_test
+package eventtime
 
 import (
 	"context"
@@ -25,8 +24,6 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-type ints = stream.Stream[int64]
-
 const ms = time.Millisecond
 
 func simulate(t *testing.T, name string, test func(*testing.T)) {
@@ -36,16 +33,16 @@ func simulate(t *testing.T, name string, test func(*testing.T)) {
 // elapse moves the simulated clock.
 func elapse(t *testing.T, d time.Duration) { backoff.Sleep(t.Context(), d) }
 
-type running struct {
+type overloadedJob struct {
 	*local.Job
 	t    *testing.T
 	done chan struct{}
 	err  error
 }
 
-// start runs a job with a checkpoint every second, until the test ends.
-func start(t *testing.T, parallelism int, build func(*stream.Job)) *running {
-	r := &running{t: t, done: make(chan struct{})}
+// startOverloaded runs a job with a checkpoint every second, until the test ends.
+func startOverloaded(t *testing.T, parallelism int, build func(*stream.Job)) *overloadedJob {
+	r := &overloadedJob{t: t, done: make(chan struct{})}
 	r.Job = jobtest.Job(t, local.Options{
 		Parallelism: parallelism, StateBackend: local.Heap, Restart: checkpoint.None{}, Logger: slog.New(slog.DiscardHandler),
 		Checkpoint: checkpoint.Options{Dir: checkpoint.Memory, Interval: time.Second},
@@ -58,7 +55,7 @@ func start(t *testing.T, parallelism int, build func(*stream.Job)) *running {
 	return r
 }
 
-func (r *running) stopWithin(limit time.Duration) {
+func (r *overloadedJob) stopWithin(limit time.Duration) {
 	r.t.Helper()
 	began := time.Now()
 	r.Suspend()
@@ -69,7 +66,7 @@ func (r *running) stopWithin(limit time.Duration) {
 }
 
 // wantRate expects the sinks to get at least this many records per second during the next d.
-func (r *running) wantRate(d time.Duration, least float64) {
+func (r *overloadedJob) wantRate(d time.Duration, least float64) {
 	r.t.Helper()
 	before := r.Status().RecordsOut
 	elapse(r.t, d)
@@ -80,43 +77,43 @@ func (r *running) wantRate(d time.Duration, least float64) {
 	}
 }
 
-func source(j *stream.Job, opts ...datagen.Option) ints {
+func endlessNumbers(j *stream.Job, opts ...datagen.Option) numbers {
 	return stream.From(j, "in", datagen.Source(-1, func(i int64) int64 { return i }, opts...), watermark.Monotonous(time.UnixMilli))
 }
 
-type pass struct{}
+type passThrough struct{}
 
-func (pass) Process(c *stream.Ctx[int64, int64], v int64) error { c.Emit(v); return nil }
+func (passThrough) Process(c *stream.Ctx[int64, int64], v int64) error { c.Emit(v); return nil }
 
 // shuffled adds fast stages, each with other keys.
-func shuffled(s ints, stages int) ints {
+func shuffled(s numbers, stages int) numbers {
 	for i := range int64(stages) {
 		keyed := stream.KeyBy(s, func(v int64) int64 { return v + i<<40 })
-		s = stream.Process(keyed, fmt.Sprint("stage", i), func(*state.Registry) pass { return pass{} })
+		s = stream.Process(keyed, fmt.Sprint("stage", i), func(*state.Registry) passThrough { return passThrough{} })
 	}
 	return s
 }
 
-// sink calls write with the size of each batch.
-type sink struct {
+// slowSink calls write with the size of each batch.
+type slowSink struct {
 	connector.Sink[int64, connector.NoCommit]
 	connector.Writer[int64, connector.NoCommit]
 	write func(records int)
 }
 
-func to(s ints, write func(records int)) {
-	stream.To(s, "out", sink{Sink: connector.Discard[int64](), write: write})
+func toSlowSink(s numbers, write func(records int)) {
+	stream.To(s, "out", slowSink{Sink: connector.Discard[int64](), write: write})
 }
 
-func (s sink) NewWriter(c connector.SinkContext) (_ connector.Writer[int64, connector.NoCommit], err error) {
+func (s slowSink) NewWriter(c connector.SinkContext) (_ connector.Writer[int64, connector.NoCommit], err error) {
 	s.Writer, err = s.Sink.NewWriter(c)
 	return s, err
 }
 
-func (s sink) Write(vals []int64, _ []int64) error { s.write(len(vals)); return nil }
+func (s slowSink) Write(vals []int64, _ []int64) error { s.write(len(vals)); return nil }
 
 // publishing adds a write-ahead sink that calls publish with the size of each checkpoint.
-func publishing(s ints, id string, publish func(records int)) {
+func publishing(s numbers, id string, publish func(records int)) {
 	stream.To(s, id, writeahead.Idempotent(codec.Int64(), func(ctx context.Context, b *writeahead.Batch[int64]) error {
 		n := 0
 		err := b.Encoded(ctx, func([]byte, int64) error { n++; return nil })
@@ -128,9 +125,9 @@ func publishing(s ints, id string, publish func(records int)) {
 func TestDepthDoesNotDelayBarriers(t *testing.T) {
 	for _, parallelism := range []int{2, 16} {
 		simulate(t, fmt.Sprint(parallelism), func(t *testing.T) {
-			job := start(t, parallelism, func(j *stream.Job) {
-				slow := stream.Map(shuffled(source(j), 16), func(v int64) int64 { elapse(t, 5*ms); return v })
-				to(slow, func(int) {})
+			job := startOverloaded(t, parallelism, func(j *stream.Job) {
+				slow := stream.Map(shuffled(endlessNumbers(j), 16), func(v int64) int64 { elapse(t, 5*ms); return v })
+				toSlowSink(slow, func(int) {})
 			})
 			job.wantRate(5*time.Second, 0.7*200*float64(parallelism))
 			job.stopWithin(2 * time.Second)
@@ -145,7 +142,7 @@ func TestCostlyCallsGetFullBatches(t *testing.T) {
 		share       float64
 	}{{2, 20 * ms, 0.9}, {1, 500 * ms, 0.2}, {2, 500 * ms, 0.6}, {16, 500 * ms, 0.5}} {
 		simulate(t, fmt.Sprint(c), func(t *testing.T) {
-			job := start(t, c.parallelism, func(j *stream.Job) { to(shuffled(source(j), 2), func(int) { elapse(t, c.call) }) })
+			job := startOverloaded(t, c.parallelism, func(j *stream.Job) { toSlowSink(shuffled(endlessNumbers(j), 2), func(int) { elapse(t, c.call) }) })
 			elapse(t, 10*time.Second)
 			job.wantRate(50*c.call, c.share*1024*float64(c.parallelism)/c.call.Seconds())
 			job.stopWithin(time.Second + 10*c.call)
@@ -153,13 +150,13 @@ func TestCostlyCallsGetFullBatches(t *testing.T) {
 	}
 }
 
-// pausing takes 200 ms for one record in 500, like a sink with a buffer.
-type pausing struct {
+// pausingFunction takes 200 ms for one record in 500, like a sink with a buffer.
+type pausingFunction struct {
 	t *testing.T
 	n int
 }
 
-func (f *pausing) Process(c *stream.Ctx[int64, int64], v int64) error {
+func (f *pausingFunction) Process(c *stream.Ctx[int64, int64], v int64) error {
 	f.n++
 	if f.n%500 == 0 {
 		elapse(f.t, 200*ms)
@@ -170,9 +167,9 @@ func (f *pausing) Process(c *stream.Ctx[int64, int64], v int64) error {
 
 func TestPausesOfOneSubtaskDoNotStopTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		job := start(t, 4, func(j *stream.Job) {
-			keyed := stream.KeyBy(source(j), func(v int64) int64 { return v })
-			to(stream.Process(keyed, "pauses", func(*state.Registry) *pausing { return &pausing{t: t} }), func(int) {})
+		job := startOverloaded(t, 4, func(j *stream.Job) {
+			keyed := stream.KeyBy(endlessNumbers(j), func(v int64) int64 { return v })
+			toSlowSink(stream.Process(keyed, "pauses", func(*state.Registry) *pausingFunction { return &pausingFunction{t: t} }), func(int) {})
 		})
 		job.wantRate(30*time.Second, 0.8*4*2500)
 		job.stopWithin(2 * time.Second)
@@ -181,8 +178,8 @@ func TestPausesOfOneSubtaskDoNotStopTheOthers(t *testing.T) {
 
 func TestFanOutBeforeACostlyCallTakesShortSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		job := start(t, 1, func(j *stream.Job) {
-			to(stream.FlatMap(source(j), func(v int64, emit func(int64)) {
+		job := startOverloaded(t, 1, func(j *stream.Job) {
+			toSlowSink(stream.FlatMap(endlessNumbers(j), func(v int64, emit func(int64)) {
 				for range 500 {
 					emit(v)
 				}
@@ -196,8 +193,8 @@ func TestFanOutBeforeACostlyCallTakesShortSteps(t *testing.T) {
 func TestLowTrafficKeepsQueuesShortForASuddenSlowdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cost atomic.Int64
-		job := start(t, 16, func(j *stream.Job) {
-			to(shuffled(source(j, datagen.Rate(20_000)), 2), func(n int) { elapse(t, time.Duration(int64(n)*cost.Load())) })
+		job := startOverloaded(t, 16, func(j *stream.Job) {
+			toSlowSink(shuffled(endlessNumbers(j, datagen.Rate(20_000)), 2), func(n int) { elapse(t, time.Duration(int64(n)*cost.Load())) })
 		})
 		job.wantRate(2*time.Second, 19_000)
 		cost.Store(int64(5 * ms))
@@ -210,8 +207,8 @@ func TestCheckpointsFollowSlowCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var commit, commits atomic.Int64
 		commit.Store(int64(3 * time.Second))
-		job := start(t, 2, func(j *stream.Job) {
-			publishing(source(j, datagen.Rate(1000)), "out", func(int) {
+		job := startOverloaded(t, 2, func(j *stream.Job) {
+			publishing(endlessNumbers(j, datagen.Rate(1000)), "out", func(int) {
 				elapse(t, time.Duration(commit.Load()))
 				commits.Add(1)
 			})
@@ -236,8 +233,8 @@ func TestCheckpointsFollowSlowCommits(t *testing.T) {
 func TestLogStaysBoundedAtADestinationOfALowerRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var published atomic.Int64
-		job := start(t, 1, func(j *stream.Job) {
-			limited := stream.Map(source(j), func(v int64) int64 { elapse(t, 10*ms); return v })
+		job := startOverloaded(t, 1, func(j *stream.Job) {
+			limited := stream.Map(endlessNumbers(j), func(v int64) int64 { elapse(t, 10*ms); return v })
 			publishing(limited, "out", func(n int) {
 				elapse(t, time.Duration(n)*50*ms)
 				published.Add(int64(n))
@@ -258,8 +255,8 @@ func TestLogStaysBoundedAtADestinationOfALowerRate(t *testing.T) {
 func TestStuckSinkLetsAnotherSinkPublish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var commits atomic.Int64
-		start(t, 1, func(j *stream.Job) {
-			s := source(j, datagen.Rate(100))
+		startOverloaded(t, 1, func(j *stream.Job) {
+			s := endlessNumbers(j, datagen.Rate(100))
 			publishing(stream.Filter(s, func(v int64) bool { return v == 0 }), "stuck", func(int) { elapse(t, 10*time.Second) })
 			publishing(s, "out", func(int) { commits.Add(1) })
 		})

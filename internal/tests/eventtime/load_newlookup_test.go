@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 import (
 	"maps"
@@ -18,8 +18,8 @@ import (
 func (s *shop) withoutLookup() {
 	s.prices.Push(0, 10)
 	s.run(func(j *stream.Job) numbers {
-		stream.To(s.prices.Stream(j, "prices", inSeconds.Idle(time.Second)), "old", connector.Discard[int]())
-		return s.orders.Stream(j, "orders", inSeconds)
+		stream.To(s.prices.Stream(j, "prices", inOrder.Idle(time.Second)), "old", connector.Discard[int64]())
+		return s.orders.Stream(j, "orders", inOrder)
 	})
 	s.orders.Push(100, 201)
 }
@@ -27,14 +27,14 @@ func (s *shop) withoutLookup() {
 // withLookup is the second version, in which the source with the id values feeds a lookup.
 func (s *shop) withLookup(lookUp func(orders, prices numbers) numbers, old, values string) func(*stream.Job) numbers {
 	return func(j *stream.Job) numbers {
-		prices := s.prices.Stream(j, old, inSeconds.Idle(time.Second))
-		stream.To(prices, "old", connector.Discard[int]())
+		prices := s.prices.Stream(j, old, inOrder.Idle(time.Second))
+		stream.To(prices, "old", connector.Discard[int64]())
 		if values != old {
-			prices = stream.FromSlice(j, values, []int{0, 10}, inSeconds)
+			prices = stream.FromSlice(j, values, []int64{0, 10}, inOrder)
 		}
-		orders := s.orders.Stream(j, "orders", inSeconds)
+		orders := s.orders.Stream(j, "orders", inOrder)
 		// The order 201 only advances event time.
-		return lookUp(stream.Filter(orders, func(n int) bool { return n == 100 }), prices)
+		return lookUp(stream.Filter(orders, func(n int64) bool { return n == 100 }), prices)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestLookupThatWouldStartEmptyIsRefused(t *testing.T) {
 	all := maps.Clone(lookups)
 	delete(all, "CoProcess") // Its state may hold anything.
 	all["LeftTemporalJoin"] = func(o, p numbers) numbers {
-		return stream.LeftTemporalJoin(stream.Connect(byKey(o), byKey(p)), "op", stream.KeepForever, versionOf)
+		return stream.LeftTemporalJoin(stream.Connect(byLastDigit(o), byLastDigit(p)), "op", stream.KeepForever, versionOf)
 	}
 	for name, lookUp := range all {
 		inShop(t, name+"/refusal, then a further source", func(s *shop) {
@@ -59,8 +59,8 @@ func TestLookupThatWouldStartEmptyIsRefused(t *testing.T) {
 		inShop(t, name+"/new id", func(s *shop) {
 			s.withoutLookup()
 			s.run(func(j *stream.Job) numbers {
-				orders := stream.Filter(s.orders.Stream(j, "orders", inSeconds), func(n int) bool { return n == 100 })
-				return lookUp(orders, stream.FromSlice(j, "prices-2", []int{0, 10}, inSeconds))
+				orders := stream.Filter(s.orders.Stream(j, "orders", inOrder), func(n int64) bool { return n == 100 })
+				return lookUp(orders, stream.FromSlice(j, "prices-2", []int64{0, 10}, inOrder))
 			}, runner.WithAllowNonRestoredState())
 			s.want(2)
 			s.warnings.Store(0) // The restore reports what it drops.
@@ -81,13 +81,13 @@ func TestNewLookupGetsAllRowsOfAStoredTable(t *testing.T) {
 	inShop(t, "changes", func(s *shop) {
 		version := func(looksUp bool) func(*stream.Job) numbers {
 			return func(j *stream.Job) numbers {
-				prices := table.Latest(byKey(s.prices.Stream(j, "prices")), "latest")
-				orders := table.Enrich(byKey(s.orders.Stream(j, "orders")), prices, "enrich", func(n int, _ *int) int { return n })
+				prices := table.Latest(byLastDigit(s.prices.Stream(j, "prices")), "latest")
+				orders := table.Enrich(byLastDigit(s.orders.Stream(j, "orders")), prices, "enrich", func(n int64, _ *int64) int64 { return n })
 				if !looksUp {
 					return orders
 				}
-				values := stream.Map(table.Changes(prices, "changes"), func(c table.Change[int, int]) int { return *c.New })
-				return join(orders, values)
+				values := stream.Map(table.Changes(prices, "changes"), func(c table.Change[int64, int64]) int64 { return *c.New })
+				return joinPrices(orders, values)
 			}
 		}
 		s.prices.Push(0, 10)

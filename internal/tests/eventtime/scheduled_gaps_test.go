@@ -1,6 +1,6 @@
 //go:build long
 
-package load
+package eventtime
 
 // These tests cover what can happen between two scheduled runs, or end one early.
 
@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (s *series) wantWarnings(n int64) {
+func (s *scheduledSeries) wantWarnings(n int64) {
 	s.Helper()
 	if got := s.log.Swap(0); got != n {
 		s.Errorf("got %d warnings with %q, want %d", got, s.log.text, n)
@@ -29,13 +29,13 @@ func (s *series) wantWarnings(n int64) {
 }
 
 // keyedSink writes to the topic b.
-func (s *series) keyedSink(opts ...kafka.SinkOption) *kafka.TopicSink[int] {
-	key := func(n int) []byte { return fmt.Append(nil, n%keys) }
-	return kafka.KeyedSink("b", key, codec.JSON[int](), append(opts, kafka.Brokers(s.broker.Addr()))...)
+func (s *scheduledSeries) keyedSink(opts ...kafka.SinkOption) *kafka.TopicSink[int64] {
+	key := func(n int64) []byte { return fmt.Append(nil, n%priceKeys) }
+	return kafka.KeyedSink("b", key, codec.JSON[int64](), append(opts, kafka.Brokers(s.broker.Addr()))...)
 }
 
 func TestInterruptedRunIsNoSuccess(t *testing.T) {
-	s := newSeries(t, "interrupted")
+	s := newScheduledSeries(t, "interrupted")
 	limit, lenient := ratelimit.PerSecond(1), runner.WithOption("execution.fail-if-interrupted", "false")
 	build := func(j *stream.Job) numbers { return stream.From(j, "a", ratelimit.Limit(s.topic("a"), limit)) }
 	interrupt := func(opts ...runner.Option) error {
@@ -55,9 +55,9 @@ func TestInterruptedRunIsNoSuccess(t *testing.T) {
 }
 
 func TestScheduledRunReadsARecreatedTopicOfAPattern(t *testing.T) {
-	s := newSeries(t, "")
+	s := newScheduledSeries(t, "")
 	build := func(j *stream.Job) numbers {
-		return stream.From(j, "in", s.topic("", kafka.Pattern("[ab]")), inSeconds)
+		return stream.From(j, "in", s.topic("", kafka.Pattern("[ab]")), inOrder)
 	}
 	s.put("a", 0, 0, 100)
 	s.run(build)
@@ -77,9 +77,9 @@ func TestScheduledRunReadsARecreatedTopicOfAPattern(t *testing.T) {
 
 // The partition 1 stays quiet, so the watermark shows nothing.
 func TestDedupeForgetsOnceATopicIsRead(t *testing.T) {
-	s := newSeries(t, "")
+	s := newScheduledSeries(t, "")
 	h := s.start(t.Context(), func(j *stream.Job) numbers {
-		return stream.Dedupe(byKey(stream.From(j, "a", s.topic("a"), inSeconds)), "dedupe", time.Millisecond)
+		return stream.Dedupe(byLastDigit(stream.From(j, "a", s.topic("a"), inOrder)), "dedupe", time.Millisecond)
 	})
 	jobtest.Await(t, "a key passes again", func() bool {
 		s.put("a", 0, 1, 2)
@@ -90,12 +90,12 @@ func TestDedupeForgetsOnceATopicIsRead(t *testing.T) {
 
 // The test follows "Move to a mirrored cluster" in docs/reference/kafka.md.
 func TestMoveToAMirroredCluster(t *testing.T) {
-	s := newSeries(t, "")
+	s := newScheduledSeries(t, "")
 	reading := func(id string, opts ...kafka.SourceOption) func(*stream.Job) numbers {
 		return func(j *stream.Job) numbers {
 			in := stream.From(j, id, s.topic("a", append(opts, kafka.Group("job"))...))
-			ones := stream.KeyBy(stream.Map(in, func(int) int { return 1 }), func(int) int { return 0 })
-			counts := stream.Reduce(ones, "count", func(a, b int) int { return a + b })
+			ones := stream.KeyBy(stream.Map(in, func(int64) int64 { return 1 }), func(int64) int64 { return 0 })
+			counts := stream.Reduce(ones, "count", func(a, b int64) int64 { return a + b })
 			stream.To(counts, id+"-transactions", s.keyedSink(kafka.ExactlyOnce("transactions")))
 			stream.To(counts, id+"-log", s.keyedSink().WriteAhead("log"))
 			return counts
