@@ -6,6 +6,7 @@ import (
 	"flag"
 
 	"github.com/weirstream/weir/internal/testutil/tabletest"
+	"github.com/weirstream/weir/stream"
 )
 
 var seeds = flag.Uint64("seeds", 2, "the number of random histories")
@@ -16,3 +17,8 @@ type (
 	change = tabletest.Change
 	rows   = tabletest.Rows
 )
+
+var backends = []stream.StateBackend{stream.Heap, stream.LSM}
+
+// primaryKey is the key of the rows in Kafka topics.
+type primaryKey struct{ ID int64 }

@@ -74,7 +74,6 @@ func TestValuesComeOutAsTheyWentIn(t *testing.T) {
 			changed := map[instantKey]string{}
 			source, sink := streamtest.NewSource[shaped](t), collect.New[table.Upsert[instantKey, shaped]]()
 			rowView, dayView := table.NewView[instantKey, shaped](), table.NewView[time.Time, string]()
-			backends := []stream.StateBackend{stream.Heap, stream.LSM}
 			job := streamtest.Start(t, func(j *stream.Job) stream.Stream[shaped] {
 				j.MaxParallelism(4)
 				in := source.Stream(j, "in")

@@ -48,8 +48,6 @@ func (t topic) put(r *kgo.Record) {
 	expect.NoError(t.T, t.client.ProduceSync(t.Context(), r).FirstErr())
 }
 
-type primaryKey struct{ ID int64 }
-
 // read reads the topic to its end, and returns the job's log.
 func (t topic) read(keys codec.Codec[primaryKey], start kafka.Position) (string, error) {
 	var log bytes.Buffer

@@ -1,6 +1,6 @@
 //go:build long
 
-package debezium
+package tables
 
 import (
 	"errors"
@@ -55,7 +55,7 @@ type keyedRun[K comparable] struct {
 	err                 error
 }
 
-func readWith[K comparable](k keyedTopic, keys codec.Codec[K], opts ...runner.Option) (r keyedRun[K]) {
+func readNotesWith[K comparable](k keyedTopic, keys codec.Codec[K], opts ...runner.Option) (r keyedRun[K]) {
 	t, ctx, view := k.t, k.t.Context(), table.NewView[K, note]()
 	var log strings.Builder
 	opts = append(opts, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))),
@@ -94,15 +94,15 @@ func withoutKeysChecked(t *testing.T, path string) runner.Option {
 func checkKeyTypes[Unfit, Fit comparable](t *testing.T, key, cause string, unfit codec.Codec[Unfit], fit codec.Codec[Fit], want Fit) {
 	k := keyedTopic{t, kafkatest.Start(t)}
 	k.broker.CreateTopic("notes", 1)
-	empty := readWith(k, unfit)
+	empty := readNotesWith(k, unfit)
 	expect.NoError(t, empty.err)
 	k.produce(key)
-	expect.Error(t, readWith(k, unfit).err, cause)
-	expect.Error(t, readWith(k, unfit, runner.WithRestore(empty.savepoint)).err, cause)
+	expect.Error(t, readNotesWith(k, unfit).err, cause)
+	expect.Error(t, readNotesWith(k, unfit, runner.WithRestore(empty.savepoint)).err, cause)
 
 	restore := withoutKeysChecked(t, empty.savepoint)
 	for range 2 { // The second run restores a snapshot that this release has written.
-		old := readWith(k, unfit, restore)
+		old := readNotesWith(k, unfit, restore)
 		if old.err != nil || len(old.rows) != 1 || !strings.Contains(old.warnings, "--fresh") {
 			t.Fatalf("with old state: got %+v, want one row and a warning", old)
 		}
@@ -110,7 +110,7 @@ func checkKeyTypes[Unfit, Fit comparable](t *testing.T, key, cause string, unfit
 		k.produce(key)
 	}
 
-	if r := readWith(k, fit); r.err != nil || len(r.rows) != 1 || r.rows[0].Key != want || strings.Contains(r.warnings, "--fresh") {
+	if r := readNotesWith(k, fit); r.err != nil || len(r.rows) != 1 || r.rows[0].Key != want || strings.Contains(r.warnings, "--fresh") {
 		t.Errorf("after the remedy: got %+v, want the key %+v", r, want)
 	}
 }
@@ -150,11 +150,12 @@ func TestUnfitKeyTypesAreRefusedForNewState(t *testing.T) {
 	})
 }
 
-// The checked-in savepoint has the row 7, and has deleted the row 8.
+// The checked-in savepoint has the row 7, and has deleted the row 8. It names the key type with the package in which it
+// was taken, debezium. A new savepoint would have tables.numberKey.
 func TestGoldenKafkaTable(t *testing.T) {
 	t.Parallel()
 	type numberKey struct{ ID int64 }
-	path := golden.Copy(t, "testdata/origins1", func() string {
+	path := golden.Copy(t, "testdata/debezium/origins1", func() string {
 		server := srfake.New()
 		defer server.Close()
 		server.SeedSchema("key", 1, 1, sr.Schema{Schema: `{"type":"record","name":"Key","fields":[{"name":"id","type":"long"}]}`})
@@ -166,7 +167,7 @@ func TestGoldenKafkaTable(t *testing.T) {
 		k.broker.CreateTopic("notes", 1)
 		k.produce("\x00\x00\x00\x00\x01\x0e")
 		k.send("\x00\x00\x00\x00\x01\x10", nil)
-		r := readWith(k, keys)
+		r := readNotesWith(k, keys)
 		expect.NoError(t, r.err)
 		return r.savepoint
 	})

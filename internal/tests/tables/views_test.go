@@ -1,6 +1,6 @@
 //go:build long
 
-package views
+package tables
 
 import (
 	"cmp"
@@ -31,8 +31,6 @@ import (
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
 )
-
-var backends = []stream.StateBackend{"heap", "lsm"}
 
 type place struct {
 	Shelf string
@@ -75,13 +73,6 @@ func goodsHarness(t *testing.T, view *goods, opts ...streamtest.Option) *streamt
 	return h
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func randomPlace(rng *rand.Rand) place {
 	shelves := []string{"", "a", "a\x00", "a\x00b", "ab", "\xff", "\xff\xff"}
 	return place{shelves[rng.IntN(len(shelves))], rng.IntN(41) - 20}
@@ -119,7 +110,7 @@ func selectGoods(model map[place]good, r goodRange) []good {
 func scanGoods(t *testing.T, view *goods, r goodRange) (found []good) {
 	t.Helper()
 	rows, err := view.Scan(t.Context(), r)
-	check(t, err)
+	expect.NoError(t, err)
 	for _, row := range rows {
 		found = append(found, row.Value)
 		if row.Key != row.Value.At {
@@ -149,7 +140,7 @@ func TestScansEqualAModelAcrossRescaling(t *testing.T) {
 			if round%4 == 3 {
 				h.Rescale(1 + rng.IntN(4))
 			}
-			check(t, view.Sync(t.Context()))
+			expect.NoError(t, view.Sync(t.Context()))
 			for range 60 {
 				r, key := randomRange(rng), randomPlace(rng)
 				if got, want := scanGoods(t, view, r), selectGoods(model, r); !slices.Equal(got, want) {
@@ -176,18 +167,18 @@ func TestInvalidRanges(t *testing.T) {
 		_, err := view.Scan(t.Context(), r)
 		expect.Error(t, err, want)
 	}
-	_, err = subscribe(t, view, goodRange{Limit: 1})()
+	_, err = subscribeToGoods(t, view, goodRange{Limit: 1})()
 	expect.Error(t, err, "has a limit")
 	streamtest.New(t, func(in stream.Stream[int]) stream.Stream[int] {
-		table.Serve(table.Latest(byKey(in), "latest"), "view", numbers)
+		table.Serve(table.Latest(byLastDigit(in), "latest"), "view", numbers)
 		return in
 	})
 	_, err = numbers.Scan(t.Context(), table.Range[int]{Prefix: new(1), PrefixFields: 1})
 	expect.Error(t, err, "needs a struct")
 }
 
-// subscribe returns a function that waits for the next update, and describes it. The first call subscribes.
-func subscribe(t *testing.T, view *goods, r goodRange) (next func() (string, error)) {
+// subscribeToGoods returns a function that waits for the next update, and describes it. The first call subscribes.
+func subscribeToGoods(t *testing.T, view *goods, r goodRange) (next func() (string, error)) {
 	pull, stop := iter.Pull2(view.Watch(t.Context(), r))
 	t.Cleanup(stop)
 	name := func(g *good) string {
@@ -225,10 +216,10 @@ func TestWatchGivesTheNetChangesOfEachState(t *testing.T) {
 	for _, backend := range backends {
 		view := table.NewView[place, good]()
 		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(3))
-		all := subscribe(t, view, goodRange{})
+		all := subscribeToGoods(t, view, goodRange{})
 		wantUpdates(t, all, "reset")
 		h.Push([]good{{b1, "nut"}, {a1, "bolt"}})
-		shelf := subscribe(t, view, goodRange{Prefix: &a1, PrefixFields: 1, Descending: true})
+		shelf := subscribeToGoods(t, view, goodRange{Prefix: &a1, PrefixFields: 1, Descending: true})
 		wantUpdates(t, shelf, "reset a1:->bolt")
 		h.Push([]good{{a2, "pin"}, {a2, ""}, {a1, "rivet"}, {a1, "bolt"}}) // Nothing remains of these.
 		h.Push([]good{{b1, ""}})
@@ -246,7 +237,7 @@ func TestWatchGivesTheNetChangesOfEachState(t *testing.T) {
 func TestSubscriberThatFallsBehindBeginsAgain(t *testing.T) {
 	view, at := table.NewView[place, good](), place{"a", 1}
 	h := goodsHarness(t, view)
-	slow, fast := subscribe(t, view, goodRange{}), subscribe(t, view, goodRange{})
+	slow, fast := subscribeToGoods(t, view, goodRange{}), subscribeToGoods(t, view, goodRange{})
 	wantUpdates(t, slow, "reset")
 	wantUpdates(t, fast, "reset")
 	old := "-"
@@ -267,7 +258,7 @@ func TestWatchAndSyncWaitForTheLoadAndEndWithTheJob(t *testing.T) {
 	in := streamtest.NewSource[good](t)
 	gate := jobtest.NewGate()
 	view := table.NewView[place, good]()
-	s := serve(t, func(j *stream.Job) {
+	s := serveOverHTTP(t, func(j *stream.Job) {
 		serveGoods(stream.Union(jobtest.Script(j, "first", jobtest.Hold[good](gate), jobtest.R(good{place{"a", 1}, "nut"}, 0)), in.Stream(j, "in")), view)
 	}, runner.WithOption("execution.checkpointing.interval", "1h"))
 	<-gate.Reached()
@@ -275,12 +266,12 @@ func TestWatchAndSyncWaitForTheLoadAndEndWithTheJob(t *testing.T) {
 	synced := make(chan error)
 	go func() { synced <- view.Sync(t.Context()) }()
 	gate.Open()
-	check(t, <-synced)
-	next := subscribe(t, view, goodRange{})
+	expect.NoError(t, <-synced)
+	next := subscribeToGoods(t, view, goodRange{})
 	wantUpdates(t, next, "reset a1:->nut")
 	in.Push(good{place{"a", 1}, "bolt"})
 	in.End()
-	check(t, s.Wait())
+	expect.NoError(t, s.Wait())
 	wantUpdates(t, next, "a1:nut>bolt")
 	_, err := next()
 	expect.ErrorIs(t, err, state.ErrNotReady)
@@ -317,11 +308,11 @@ func (c observedContext) Done() <-chan struct{} {
 func TestSubscriberMayStartBeforeTheJob(t *testing.T) {
 	in, view := streamtest.NewSource[good](t), table.NewView[place, good]()
 	start := sync.OnceFunc(func() {
-		serve(t, func(j *stream.Job) { serveGoods(in.Stream(j, "in"), view) })
+		serveOverHTTP(t, func(j *stream.Job) { serveGoods(in.Stream(j, "in"), view) })
 		in.Push(good{place{"a", 1}, "nut"})
 	})
 	for u, err := range view.Watch(observedContext{t.Context(), start}, goodRange{}) {
-		check(t, err)
+		expect.NoError(t, err)
 		if len(u.Changes) == 1 && u.Changes[0].New.Name == "nut" {
 			return
 		}
@@ -334,7 +325,7 @@ func TestSyncWaitsForAsynchronousCallsButOtherStatesDoNot(t *testing.T) {
 	view := table.NewView[place, good]()
 	gate := jobtest.NewGate()
 	defer gate.Open()
-	s := serve(t, func(j *stream.Job) {
+	s := serveOverHTTP(t, func(j *stream.Job) {
 		serveGoods(stream.AsyncMap(in.Stream(j, "in"), "call", func(_ context.Context, g good) (good, error) {
 			if g.Name == "slow" {
 				gate.Wait()
@@ -342,20 +333,20 @@ func TestSyncWaitsForAsynchronousCallsButOtherStatesDoNot(t *testing.T) {
 			return g, nil
 		}, stream.AsyncUnordered()), view)
 	})
-	next := subscribe(t, view, goodRange{})
+	next := subscribeToGoods(t, view, goodRange{})
 	wantUpdates(t, next, "reset")
 	in.Push(good{place{"a", 1}, "slow"}, good{place{"a", 2}, "fast"})
 	wantUpdates(t, next, "a2:->fast")
 	s.wantResponse("view/rows?sync=1&wait=100", 503, "deadline exceeded")
 	_, err := s.Checkpoint(t.Context()) // It does not wait for the call.
-	check(t, err)
+	expect.NoError(t, err)
 	gate.Open()
 	s.wantResponse("view/rows?sync=1", 200, "slow")
 }
 
 func TestSyncWaitsForAChainOfAsynchronousCalls(t *testing.T) {
 	in, view := streamtest.NewSource[good](t), table.NewView[place, good]()
-	serve(t, func(j *stream.Job) {
+	serveOverHTTP(t, func(j *stream.Job) {
 		all := in.Stream(j, "in")
 		for _, id := range []string{"first", "second", "third"} {
 			all = stream.AsyncMap(all, id, func(ctx context.Context, g good) (good, error) {
@@ -385,21 +376,21 @@ func TestSyncWaitsForAChainOfAsynchronousCalls(t *testing.T) {
 func TestViewsAreConsistentUnderBackPressure(t *testing.T) {
 	for _, parallelism := range []int{3, 16} {
 		view := table.NewView[int, int64]()
-		s := serve(t, func(j *stream.Job) {
-			transfers := func(id string, firstKey int) stream.Stream[event] {
+		s := serveOverHTTP(t, func(j *stream.Job) {
+			transfers := func(id string, firstKey int) stream.Stream[historyEvent] {
 				return stream.FlatMap(stream.From(j, id, datagen.Source(-1, func(i int64) int { return int(i) })),
-					func(n int, emit func(event)) {
-						emit(event{firstKey + n%500, n})
-						emit(event{firstKey + n%500 + 500, -n})
+					func(n int, emit func(historyEvent)) {
+						emit(historyEvent{firstKey + n%500, n})
+						emit(historyEvent{firstKey + n%500 + 500, -n})
 					}, stream.Parallelism(1))
 			}
-			all := stream.KeyBy(stream.Union(transfers("left", 0), transfers("right", 1000)), func(e event) int { return e.Key })
-			sums := table.GroupBy(table.Latest(all, "accounts"), "sums", func(e event) int { return e.Key % 37 }, agg.Sum(func(e event) int { return e.N }))
+			all := stream.KeyBy(stream.Union(transfers("left", 0), transfers("right", 1000)), func(e historyEvent) int { return e.Key })
+			sums := table.GroupBy(table.Latest(all, "accounts"), "sums", func(e historyEvent) int { return e.Key % 37 }, agg.Sum(func(e historyEvent) int { return e.N }))
 			table.Serve(sums, "view", view)
 		}, runner.WithParallelism(parallelism))
 		sums, states := map[int]int64{}, 0
 		for u, err := range view.Watch(t.Context(), table.Range[int]{}) {
-			check(t, err)
+			expect.NoError(t, err)
 			for _, c := range u.Changes {
 				sums[c.Key] = *c.New
 			}
@@ -422,7 +413,7 @@ func TestViewsAreConsistentUnderBackPressure(t *testing.T) {
 
 func TestSyncRefusesSourcesWithoutAnEnd(t *testing.T) {
 	view := table.NewView[place, good]()
-	serve(t, func(j *stream.Job) {
+	serveOverHTTP(t, func(j *stream.Job) {
 		serveGoods(stream.From(j, "in", datagen.Source(-1, func(int64) good { return good{} }, datagen.Rate(1))), view)
 	})
 	expect.ErrorIs(t, view.Sync(t.Context()), errors.ErrUnsupported)
@@ -437,16 +428,16 @@ func TestServedRowIsStoredOnce(t *testing.T) {
 			runner.WithOption("state.backend.heap.memory", budget), runner.WithOption("state.backend.lsm.memory", "8MiB"),
 			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
 	}
-	check(t, run("heap", "21MiB", 30_000)) // The rows take 7.5 MiB, in Latest and again in Serve.
+	expect.NoError(t, run("heap", "21MiB", 30_000)) // The rows take 7.5 MiB, in Latest and again in Serve.
 	expect.Error(t, run("heap", "12MiB", 10_000), "budget exceeded", `operator "view"`)
-	check(t, run("lsm", "12MiB", 10_000))
+	expect.NoError(t, run("lsm", "12MiB", 10_000))
 }
 
 // Release 95935b5f, which had no sorted rows, needs 66 MB for this table.
 func TestServedTableOfSmallRowsWithinItsBudget(t *testing.T) {
-	check(t, runner.Run(t.Context(), "budget", func(j *stream.Job) {
-		rows := stream.From(j, "in", datagen.Source(400_000, func(i int64) event { return event{Key: int(i)} }))
-		table.Serve(table.Latest(stream.KeyBy(rows, func(e event) int { return e.Key }), "latest"), "view", nil)
+	expect.NoError(t, runner.Run(t.Context(), "budget", func(j *stream.Job) {
+		rows := stream.From(j, "in", datagen.Source(400_000, func(i int64) historyEvent { return historyEvent{Key: int(i)} }))
+		table.Serve(table.Latest(stream.KeyBy(rows, func(e historyEvent) int { return e.Key }), "latest"), "view", nil)
 	}, runner.WithParallelism(2), runner.WithOption("restart-strategy.type", "none"), runner.WithOption("state.backend.heap.memory", "76mb")))
 }
 
@@ -475,10 +466,10 @@ func TestViewOfLargeRowsOfAFixedSize(t *testing.T) {
 
 func TestRowsOverREST(t *testing.T) {
 	in := streamtest.NewSource[good](t)
-	s := serve(t, func(j *stream.Job) {
+	s := serveOverHTTP(t, func(j *stream.Job) {
 		all := in.Stream(j, "in")
 		serveGoods(all, nil)
-		stream.To(withHistory(stream.Map(all, func(good) event { return event{} })), "out", collect.New[int]())
+		stream.To(withHistory(stream.Map(all, func(good) historyEvent { return historyEvent{} })), "out", collect.New[int]())
 	})
 	for i := range 6 {
 		in.Push(good{place{"ab"[i/3:][:1], i}, "password=" + fmt.Sprint(i)})
@@ -506,17 +497,17 @@ func TestRowsOverREST(t *testing.T) {
 }
 
 // pagesOf returns the slots of each page.
-func pagesOf(s service, query string) string {
+func pagesOf(s httpService, query string) string {
 	values, err := url.ParseQuery(query)
-	check(s.t, err)
+	expect.NoError(s.t, err)
 	for pages := ""; ; pages += " " {
 		var page struct {
 			Rows []struct{ Key place }
 			Next string
 		}
 		response, err := s.get("/v1/weir/state/view/rows?" + values.Encode())
-		check(s.t, err)
-		check(s.t, errors.Join(json.NewDecoder(response.Body).Decode(&page), response.Body.Close()))
+		expect.NoError(s.t, err)
+		expect.NoError(s.t, errors.Join(json.NewDecoder(response.Body).Decode(&page), response.Body.Close()))
 		for _, row := range page.Rows {
 			pages += fmt.Sprint(row.Key.Slot)
 		}
@@ -539,22 +530,22 @@ func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
 		dir := t.TempDir()
 		tokens, sums := table.NewView[int, int](), table.NewView[int, int64]()
 		build := func(j *stream.Job) {
-			steps := stream.FlatMap(moves.Stream(j, "moves"), func(n int, emit func(event)) {
-				emit(event{n - 1, -1})
-				emit(event{n, n})
+			steps := stream.FlatMap(moves.Stream(j, "moves"), func(n int, emit func(historyEvent)) {
+				emit(historyEvent{n - 1, -1})
+				emit(historyEvent{n, n})
 			}, stream.Parallelism(1))
-			slots := table.Latest(stream.KeyBy(steps, func(e event) int { return e.Key }), "slots", stream.DeleteWhen(func(e event) bool { return e.N < 0 }))
-			joined := table.JoinOn(slots, table.Latest(byKey(shelves.Stream(j, "shelves")), "by-digit"), "joined",
-				func(e event) (int, bool) { return e.Key % 10, true }, func(e event, _ int) int { return e.N })
+			slots := table.Latest(stream.KeyBy(steps, func(e historyEvent) int { return e.Key }), "slots", stream.DeleteWhen(func(e historyEvent) bool { return e.N < 0 }))
+			joined := table.JoinOn(slots, table.Latest(byLastDigit(shelves.Stream(j, "shelves")), "by-digit"), "joined",
+				func(e historyEvent) (int, bool) { return e.Key % 10, true }, func(e historyEvent, _ int) int { return e.N })
 			table.Serve(joined, "tokens", tokens)
 			table.Serve(table.GroupBy(joined, "sum", func(int) int { return 0 }, agg.Sum(func(n int) int { return n })), "sums", sums)
 		}
 		shelves.Push(below(10)...)
 		moves.Push(0)
 		for run, parallelism := range []int{2, 16, 1} {
-			s := serve(t, build, runner.WithParallelism(parallelism), runner.WithOption("execution.checkpointing.dir", dir),
+			s := serveOverHTTP(t, build, runner.WithParallelism(parallelism), runner.WithOption("execution.checkpointing.dir", dir),
 				runner.WithOption("state.backend.type", string(backend)), runner.WithOption("state.backend.lsm.dir", t.TempDir()))
-			check(t, errors.Join(tokens.Sync(t.Context()), sums.Sync(t.Context())))
+			expect.NoError(t, errors.Join(tokens.Sync(t.Context()), sums.Sync(t.Context())))
 			ctx, stop := context.WithCancel(t.Context())
 			var readers sync.WaitGroup
 			readers.Go(func() { watchToken(ctx, t, tokens) })
@@ -563,7 +554,7 @@ func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
 				shelves.Push(n)
 				least := 0
 				if n%5 == 0 {
-					check(t, tokens.Sync(ctx))
+					expect.NoError(t, tokens.Sync(ctx))
 					least = n
 				}
 				wantOneToken(t, tokens, sums, least)
@@ -580,9 +571,9 @@ func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
 func wantOneToken(t *testing.T, tokens *table.View[int, int], sums *table.View[int, int64], least int) {
 	t.Helper()
 	before, found, err := sums.Get(t.Context(), 0)
-	check(t, err)
+	expect.NoError(t, err)
 	rows, err := tokens.Scan(t.Context(), table.Range[int]{})
-	check(t, err)
+	expect.NoError(t, err)
 	after, _, err := sums.Get(t.Context(), 0)
 	if err != nil || !found || len(rows) != 1 || !slices.IsSorted([]int{least, int(before), rows[0].Value, int(after)}) {
 		t.Fatalf("got the sum %d, the tokens %v and the sum %d, %v; want one token from %d on", before, rows, after, err, least)

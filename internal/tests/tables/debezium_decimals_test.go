@@ -1,6 +1,6 @@
 //go:build long
 
-package debezium
+package tables
 
 import (
 	"log/slog"
@@ -25,33 +25,30 @@ import (
 	"github.com/weirstream/weir/table"
 )
 
-type (
-	paymentKey struct{ ID int }
-	payment    struct{ Yen string }
-)
+type payment struct{ Yen string }
 
-// payments runs a job repeatedly on one topic.
-type payments struct {
+// paymentsJob runs a job repeatedly on one topic.
+type paymentsJob struct {
 	t      *testing.T
 	broker *kafkatest.Broker
-	view   *table.View[paymentKey, payment]
-	last   paymentKey
+	view   *table.View[primaryKey, payment]
+	last   primaryKey
 }
 
-func newPayments(t *testing.T) *payments {
-	p := &payments{t: t, broker: kafkatest.Start(t)}
+func newPaymentsJob(t *testing.T) *paymentsJob {
+	p := &paymentsJob{t: t, broker: kafkatest.Start(t)}
 	p.broker.CreateTopic("payments", 1)
 	return p
 }
 
-func (p *payments) build(j *stream.Job) {
-	p.view = table.NewView[paymentKey, payment]()
-	source := kafka.DebeziumSource("payments", codec.JSON[paymentKey](), codec.JSON[kafka.Debezium[payment]](), kafka.Brokers(p.broker.Addr()))
+func (p *paymentsJob) build(j *stream.Job) {
+	p.view = table.NewView[primaryKey, payment]()
+	source := kafka.DebeziumSource("payments", codec.JSON[primaryKey](), codec.JSON[kafka.Debezium[payment]](), kafka.Brokers(p.broker.Addr()))
 	table.Serve(table.From(j, "payments", source), "view", p.view)
 }
 
 // produce adds a payment of 1500 yen with a new key.
-func (p *payments) produce() {
+func (p *paymentsJob) produce() {
 	const event = `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[
 		{"field":"yen","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"0"}}]}]},
 		"payload":{"op":"c","after":{"yen":"Bdw="}}}`
@@ -59,13 +56,13 @@ func (p *payments) produce() {
 	expect.NoError(p.t, err)
 	defer client.Close()
 	p.last.ID++
-	key, err := codec.JSON[paymentKey]().Append(nil, p.last)
+	key, err := codec.JSON[primaryKey]().Append(nil, p.last)
 	expect.NoError(p.t, err)
 	expect.NoError(p.t, client.ProduceSync(p.t.Context(), &kgo.Record{Topic: "payments", Key: key, Value: []byte(event)}).FirstErr())
 }
 
 // run checks the field of a new payment, and returns a savepoint. If logged is empty, the log must not name the key.
-func (p *payments) run(want, logged string, opts ...runner.Option) string {
+func (p *paymentsJob) run(want, logged string, opts ...runner.Option) string {
 	t, ctx := p.t, p.t.Context()
 	t.Helper()
 	p.produce()
@@ -87,7 +84,9 @@ func (p *payments) run(want, logged string, opts ...runner.Option) string {
 	return path
 }
 
-func inForm(form string) runner.Option { return runner.WithOption("kafka.debezium.decimal-form", form) }
+func inDecimalForm(form string) runner.Option {
+	return runner.WithOption("kafka.debezium.decimal-form", form)
+}
 
 // downgrade removes decimal_form and the lists with these names from a savepoint.
 func downgrade(t *testing.T, path string, lists ...string) runner.Option {
@@ -106,28 +105,28 @@ func downgrade(t *testing.T, path string, lists ...string) runner.Option {
 
 func TestDebeziumDecimalThatTheJobDecodes(t *testing.T) {
 	t.Parallel()
-	p := newPayments(t)
-	of95935b5f := downgrade(t, p.run("Bdw=", "", inForm("base64")), "count")
+	p := newPaymentsJob(t)
+	of95935b5f := downgrade(t, p.run("Bdw=", "", inDecimalForm("base64")), "count")
 	upgraded := runner.WithRestore(p.run("Bdw=", "", of95935b5f))
 	p.run("Bdw=", "", upgraded)
-	switched := runner.WithRestore(p.run("1500", "the stored rows keep base64", upgraded, inForm("digits")))
-	p.run("1500", "", switched, inForm("digits"))
+	switched := runner.WithRestore(p.run("1500", "the stored rows keep base64", upgraded, inDecimalForm("digits")))
+	p.run("1500", "", switched, inDecimalForm("digits"))
 }
 
 func TestDecimalsOfOtherJobsAreDigits(t *testing.T) {
 	t.Parallel()
-	p := newPayments(t)
+	p := newPaymentsJob(t)
 	ofD5441e0d := downgrade(t, p.run("1500", ""))
 	p.run("1500", "", ofD5441e0d)
 }
 
 func TestCheckWarnsOfAnotherDecimalFormThanTheGoldenSavepointsHave(t *testing.T) {
-	p, j := newPayments(t), stream.NewJob("payments")
-	stored := golden.Copy(t, "testdata/decimal-form", func() string { return p.run("Bdw=", "", inForm("base64")) })
+	p, j := newPaymentsJob(t), stream.NewJob("payments")
+	stored := golden.Copy(t, "testdata/debezium/decimal-form", func() string { return p.run("Bdw=", "", inDecimalForm("base64")) })
 	p.build(j)
 	g, err := j.Build()
 	expect.NoError(t, err)
-	for _, path := range []string{stored, "testdata/95935b5f"} {
+	for _, path := range []string{stored, "testdata/debezium/95935b5f"} {
 		for form, warns := range map[string]bool{"": false, "base64": false, "digits": true} {
 			g.SetDecimalForm(form)
 			found, err := local.CheckRestore(t.Context(), g, local.Options{RestorePath: path})

@@ -1,6 +1,6 @@
 //go:build long
 
-package views
+package tables
 
 import (
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -9,8 +9,8 @@ import (
 
 type numbers = stream.Stream[int]
 
-// byKey keys numbers by their last digit.
-func byKey(s numbers) stream.Keyed[int, int] {
+// byLastDigit keys numbers by their last digit.
+func byLastDigit(s numbers) stream.Keyed[int, int] {
 	return stream.KeyBy(s, func(n int) int { return n % 10 })
 }
 

@@ -1,6 +1,6 @@
 //go:build long
 
-package views
+package tables
 
 import (
 	"testing"
@@ -27,7 +27,7 @@ func TestGoldenSavepointHasAFinishedLoad(t *testing.T) {
 				}
 				return n
 			})
-			table.Serve(table.Latest(byKey(held), "latest"), "view", view)
+			table.Serve(table.Latest(byLastDigit(held), "latest"), "view", view)
 		})
 		done := make(chan error, 1)
 		go func() { done <- job.Run(t.Context()) }()
@@ -35,7 +35,7 @@ func TestGoldenSavepointHasAFinishedLoad(t *testing.T) {
 		jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 		return job
 	}
-	path := golden.Copy(t, "testdata/loaded", func() string {
+	path := golden.Copy(t, "testdata/views/loaded", func() string {
 		path, err := start("").StopWithSavepoint(t.Context(), t.TempDir())
 		if err != nil {
 			t.Fatal(err)

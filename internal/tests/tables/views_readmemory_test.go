@@ -1,6 +1,6 @@
 //go:build long && !race
 
-package views
+package tables
 
 import (
 	"errors"
@@ -18,7 +18,7 @@ import (
 func TestReadOfALargeValueNeedsLittleMemory(t *testing.T) {
 	const size = 20_000_000 // Its copies exceed the pool of small reads.
 	for _, backend := range []string{"heap", "lsm"} {
-		s := serve(t, shelve(t, nil, document{documentKey{1}, strings.Repeat("01234<6789", size/10)}),
+		s := serveOverHTTP(t, shelve(t, nil, document{documentKey{1}, strings.Repeat("01234<6789", size/10)}),
 			runner.WithOption("execution.checkpointing.interval", "1 h"), runner.WithOption("state.backend.type", backend),
 			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
 		jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })

@@ -1,6 +1,6 @@
 //go:build long
 
-package views
+package tables
 
 import (
 	"encoding/json"
@@ -28,13 +28,13 @@ type document struct {
 	Body string
 }
 
-// shelf stores each document, or fails with its error.
-type shelf struct {
+// documentShelf stores each document, or fails with its error.
+type documentShelf struct {
 	last state.Value[document]
 	err  error
 }
 
-func (s *shelf) Process(ctx *stream.Ctx[documentKey, int], d document) error {
+func (s *documentShelf) Process(ctx *stream.Ctx[documentKey, int], d document) error {
 	ctx.Emit(0)
 	return errors.Join(s.err, s.last.Set(d))
 }
@@ -44,15 +44,15 @@ func shelve(t *testing.T, err error, documents ...document) func(*stream.Job) {
 	in.Push(documents...)
 	return func(j *stream.Job) {
 		keyed := stream.KeyBy(in.Stream(j, "in"), func(d document) documentKey { return d.Key })
-		stream.To(stream.Process(keyed, "op", func(r *state.Registry) *shelf {
-			return &shelf{state.ValueIn[document](r, "last"), err}
+		stream.To(stream.Process(keyed, "op", func(r *state.Registry) *documentShelf {
+			return &documentShelf{state.ValueIn[document](r, "last"), err}
 		}), "out", collect.New[int]())
 	}
 }
 
 func TestRESTTakesAKeyWithItsJSONNamesAndReturnsTheStoredText(t *testing.T) {
 	const text = "https://ann:pw@shop.example/list?sort_key=price&pageToken=CAoQAA;hotkey=F5"
-	s := serve(t, shelve(t, nil, document{documentKey{1}, text}))
+	s := serveOverHTTP(t, shelve(t, nil, document{documentKey{1}, text}))
 	jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
 	want, _ := json.Marshal(text)
 	s.wantResponse("op?key="+url.QueryEscape(`{"order_id":1}`), 200, string(want))

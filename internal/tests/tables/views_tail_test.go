@@ -1,6 +1,6 @@
 //go:build long
 
-package views
+package tables
 
 import (
 	"context"
@@ -45,7 +45,7 @@ func TestSyncWaitsForAnyEndOfAUsersSource(t *testing.T) {
 	for name, end := range map[string]any{"nil": nil, "not comparable": map[string]int{"split": 1}} {
 		t.Run(name, func(t *testing.T) {
 			tail, view := &heldTail{end: end}, table.NewView[place, good]()
-			serve(t, func(j *stream.Job) {
+			serveOverHTTP(t, func(j *stream.Job) {
 				source := datagen.Source(-1, func(int64) good { return good{} }, datagen.Rate(200))
 				serveGoods(stream.From(j, "in", withTail(source, tail)), view)
 			})
@@ -60,8 +60,8 @@ func TestSyncWaitsForAnyEndOfAUsersSource(t *testing.T) {
 				t.Fatalf("Sync has returned before the end was reached: %v", <-synced)
 			}
 			tail.reached.Store(true)
-			check(t, <-synced)
-			check(t, <-synced)
+			expect.NoError(t, <-synced)
+			expect.NoError(t, <-synced)
 		})
 	}
 }
@@ -76,7 +76,7 @@ func TestSyncReportsAFaultyOrUnreachedTail(t *testing.T) {
 		"to read its input":   &heldTail{end: map[string]int{"split": 1}},
 	} {
 		view := table.NewView[place, good]()
-		serve(t, func(j *stream.Job) {
+		serveOverHTTP(t, func(j *stream.Job) {
 			source := datagen.Source(-1, func(int64) good { return good{} }, datagen.Rate(200))
 			serveGoods(stream.From(j, "in", withTail(source, tail)), view)
 		})

@@ -1,6 +1,6 @@
 //go:build long
 
-package views
+package tables
 
 import (
 	"context"
@@ -31,13 +31,13 @@ import (
 
 const httpToken = "a-token-for-the-tests"
 
-type service struct {
+type httpService struct {
 	*runner.Handle
 	t   *testing.T
 	url string
 }
 
-func serve(t *testing.T, build func(*stream.Job), opts ...runner.Option) service {
+func serveOverHTTP(t *testing.T, build func(*stream.Job), opts ...runner.Option) httpService {
 	t.Helper()
 	urls := make(chan string, 1)
 	log := slog.New(slog.NewTextHandler(new(strings.Builder), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -54,10 +54,10 @@ func serve(t *testing.T, build func(*stream.Job), opts ...runner.Option) service
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { <-h.Done() })
-	return service{h, t, <-urls}
+	return httpService{h, t, <-urls}
 }
 
-func (s service) get(path string) (*http.Response, error) {
+func (s httpService) get(path string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, s.url+path, nil)
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (s service) get(path string) (*http.Response, error) {
 	return http.DefaultClient.Do(req)
 }
 
-func (s service) wantResponse(path string, code int, part string) {
+func (s httpService) wantResponse(path string, code int, part string) {
 	s.t.Helper()
 	resp, err := s.get("/weir/state/" + path)
 	if err != nil {
@@ -78,7 +78,7 @@ func (s service) wantResponse(path string, code int, part string) {
 	}
 }
 
-func wantValue[V any](s service, name string, key int, want V) {
+func wantValue[V any](s httpService, name string, key int, want V) {
 	s.t.Helper()
 	got, found, err := runner.Value[V](s.t.Context(), s.Handle, "op", name, key)
 	if err != nil || found == reflect.ValueOf(want).IsZero() || !reflect.DeepEqual(got, want) {
@@ -86,17 +86,17 @@ func wantValue[V any](s service, name string, key int, want V) {
 	}
 }
 
-type event struct{ Key, N int }
+type historyEvent struct{ Key, N int }
 
-// history has a state of each kind. A negative N clears them.
-type history struct {
+// keyHistory has a state of each kind. A negative N clears them.
+type keyHistory struct {
 	last  state.Value[string]
 	count state.Aggregating[int, int64, int64]
 	all   state.List[int]
 	names state.Map[int, string]
 }
 
-func (h *history) Process(ctx *stream.Ctx[int, int], e event) error {
+func (h *keyHistory) Process(ctx *stream.Ctx[int, int], e historyEvent) error {
 	ctx.Emit(e.N)
 	if e.N < 0 {
 		return errors.Join(h.last.Clear(), h.count.Clear(), h.all.Clear(), h.names.Clear())
@@ -105,9 +105,9 @@ func (h *history) Process(ctx *stream.Ctx[int, int], e event) error {
 	return errors.Join(h.last.Set(name), h.count.Add(e.N), h.all.Add(e.N), h.names.Put(e.N, name))
 }
 
-func withHistory(events stream.Stream[event]) numbers {
-	return stream.Process(stream.KeyBy(events, func(e event) int { return e.Key }), "op", func(r *state.Registry) *history {
-		return &history{
+func withHistory(events stream.Stream[historyEvent]) numbers {
+	return stream.Process(stream.KeyBy(events, func(e historyEvent) int { return e.Key }), "op", func(r *state.Registry) *keyHistory {
+		return &keyHistory{
 			state.ValueIn[string](r, "last"), state.AggregatingIn(r, "count", agg.Count[int]()),
 			state.ListIn[int](r, "all"), state.MapIn[int, string](r, "names", state.TTL(time.Hour)),
 		}
@@ -117,20 +117,20 @@ func withHistory(events stream.Stream[event]) numbers {
 func TestReadsEqualAModelAcrossRescaling(t *testing.T) {
 	const keys, perRun = 300, 4000
 	for _, backend := range []string{"heap", "lsm"} {
-		in := streamtest.NewSource[event](t)
+		in := streamtest.NewSource[historyEvent](t)
 		dir := t.TempDir()
 		model := map[int][]int{}
 		rng := rand.New(rand.NewPCG(1, 2))
 		for _, parallelism := range []int{2, 3, 3} {
 			for range perRun {
-				e := event{rng.IntN(keys) * rng.IntN(2), rng.IntN(5000)} // The collections of key 0 spill.
+				e := historyEvent{rng.IntN(keys) * rng.IntN(2), rng.IntN(5000)} // The collections of key 0 spill.
 				model[e.Key] = append(model[e.Key], e.N)
 				if e.Key > 0 && e.N%5 == 0 {
 					e.N, model[e.Key] = -1, nil
 				}
 				in.Push(e)
 			}
-			s := serve(t, func(j *stream.Job) { stream.To(withHistory(in.Stream(j, "in")), "out", collect.New[int]()) },
+			s := serveOverHTTP(t, func(j *stream.Job) { stream.To(withHistory(in.Stream(j, "in")), "out", collect.New[int]()) },
 				runner.WithParallelism(parallelism), runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("state.backend.type", backend),
 				runner.WithOption("state.backend.lsm.memory", "1000"), runner.WithOption("state.backend.lsm.dir", t.TempDir()))
 			jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == perRun })
@@ -151,7 +151,7 @@ func TestReadsEqualAModelAcrossRescaling(t *testing.T) {
 	}
 }
 
-func wantHistory(s service, key int, all []int) {
+func wantHistory(s httpService, key int, all []int) {
 	var last string
 	var names map[int]string
 	if all != nil {
@@ -169,9 +169,9 @@ func wantHistory(s service, key int, all []int) {
 
 func TestReadsOverRESTAndTheirErrors(t *testing.T) {
 	const large = 140_000
-	in := streamtest.NewSource[event](t)
-	in.Push(append(make([]event, large), event{1, 7})...)
-	s := serve(t, func(j *stream.Job) { stream.To(withHistory(in.Stream(j, "in")), "out", collect.New[int]()) })
+	in := streamtest.NewSource[historyEvent](t)
+	in.Push(append(make([]historyEvent, large), historyEvent{1, 7})...)
+	s := serveOverHTTP(t, func(j *stream.Job) { stream.To(withHistory(in.Stream(j, "in")), "out", collect.New[int]()) })
 	jobtest.Await(t, "the input is processed", func() bool { return s.Status().RecordsOut == large+1 })
 	s.wantResponse("op?key=0", 400, `state \"all\": the collection is larger than 1 MiB`)
 	s.wantResponse("op?key=1", 200, `{"found":true,"states":{"all":[7],"count":1,"last":"7","names":{"7":"7"}}}`)
@@ -191,8 +191,8 @@ func TestReadsOverRESTAndTheirErrors(t *testing.T) {
 func TestReadsPassUnderBackPressure(t *testing.T) {
 	gate := jobtest.NewGate()
 	defer gate.Open()
-	s := serve(t, func(j *stream.Job) {
-		events := stream.From(j, "in", datagen.FromSlice(make([]event, 200_000)))
+	s := serveOverHTTP(t, func(j *stream.Job) {
+		events := stream.From(j, "in", datagen.FromSlice(make([]historyEvent, 200_000)))
 		stream.To(stream.Map(stream.Rebalance(withHistory(events)), func(n int) int { gate.Wait(); return n }), "out", collect.New[int]())
 	}, runner.WithParallelism(1))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -208,8 +208,8 @@ func TestReadsPassUnderBackPressure(t *testing.T) {
 
 func TestJoinIsNotReadyWhileItLoads(t *testing.T) {
 	gate, orders := jobtest.NewGate(), streamtest.NewSource[int](t)
-	s := serve(t, func(j *stream.Job) {
-		both := stream.Connect(byKey(orders.Stream(j, "orders")), byKey(heldPrices(j, gate)))
+	s := serveOverHTTP(t, func(j *stream.Job) {
+		both := stream.Connect(byLastDigit(orders.Stream(j, "orders")), byLastDigit(heldPrices(j, gate)))
 		priceOf := func(_, price int) int { return price }
 		stream.To(stream.LatestJoin(both, "join", stream.KeepForever, priceOf), "out", collect.New[int]())
 	})
@@ -229,13 +229,13 @@ func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
 	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())
 	build := func(view *table.View[int, int]) func(*stream.Job) {
 		return func(j *stream.Job) {
-			table.Serve(table.Latest(byKey(stream.Union(heldPrices(j, gate), in.Stream(j, "in"))), "latest"), "view", view)
+			table.Serve(table.Latest(byLastDigit(stream.Union(heldPrices(j, gate), in.Stream(j, "in"))), "latest"), "view", view)
 		}
 	}
 	view, standby := table.NewView[int, int](), table.NewView[int, int]()
 	_, _, err := view.Get(t.Context(), 1)
 	expect.ErrorIs(t, err, state.ErrNotReady)
-	s := serve(t, build(view), dir)
+	s := serveOverHTTP(t, build(view), dir)
 	<-gate.Reached()
 	if _, err := s.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
@@ -245,9 +245,9 @@ func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
 	gate.Open()
 	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 	s.wantResponse("view?key=1&committed=true", 200, `{"rows":11}`)
-	expect.Error(t, serve(t, build(view)).Wait(), "already serves")
+	expect.Error(t, serveOverHTTP(t, build(view)).Wait(), "already serves")
 
-	serve(t, build(standby), dir, runner.WithStandby(), runner.WithParallelism(3)).wantResponse("view?key=1", 503, "standing by")
+	serveOverHTTP(t, build(standby), dir, runner.WithStandby(), runner.WithParallelism(3)).wantResponse("view?key=1", 503, "standing by")
 	s.Cancel()
 	jobtest.WantFirstAnswer(t, 11, func() (int, bool, error) { return standby.Get(t.Context(), 1) })
 }
@@ -255,7 +255,7 @@ func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
 func TestViewInAHarness(t *testing.T) {
 	view := table.NewView[int, int]()
 	h := streamtest.New(t, func(in numbers) numbers {
-		table.Serve(table.Latest(byKey(in), "latest"), "view", view)
+		table.Serve(table.Latest(byLastDigit(in), "latest"), "view", view)
 		return in
 	})
 	h.Push(1, 11)
@@ -266,11 +266,11 @@ func TestViewInAHarness(t *testing.T) {
 
 func TestStateBehindALoadingTableIsNotReady(t *testing.T) {
 	in, gate := streamtest.NewSource[int](t), jobtest.NewGate()
-	s := serve(t, func(j *stream.Job) {
-		prices := table.Latest(byKey(stream.Union(heldPrices(j, gate), in.Stream(j, "in"))), "latest")
+	s := serveOverHTTP(t, func(j *stream.Job) {
+		prices := table.Latest(byLastDigit(stream.Union(heldPrices(j, gate), in.Stream(j, "in"))), "latest")
 		table.Serve(prices, "view", nil)
 		changed := stream.Map(table.Changes(prices, "changes"), func(c table.Change[int, int]) int { return *c.New })
-		stream.To(stream.Reduce(byKey(changed), "highest", func(a, b int) int { return max(a, b) }), "out", collect.New[int]())
+		stream.To(stream.Reduce(byLastDigit(changed), "highest", func(a, b int) int { return max(a, b) }), "out", collect.New[int]())
 	})
 	<-gate.Reached()
 	if _, err := s.Checkpoint(t.Context()); err != nil {

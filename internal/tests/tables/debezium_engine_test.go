@@ -1,6 +1,6 @@
 //go:build long
 
-package debezium
+package tables
 
 import (
 	"bufio"
@@ -30,12 +30,12 @@ import (
 )
 
 const (
-	root  = "../../.."
-	topic = "shop.public.orders"
+	repositoryRoot = "../../.."
+	debeziumTopic  = "shop.public.orders"
 )
 
-// pipeline copies the events of the table orders to a topic.
-type pipeline struct {
+// debeziumPipeline copies the events of the table orders to a topic.
+type debeziumPipeline struct {
 	*testing.T
 	db     *pgx.Conn
 	events *bufio.Scanner
@@ -47,16 +47,16 @@ type pipeline struct {
 	fence int
 }
 
-// start creates a database, and runs the connector of the manual with further settings until it has taken its snapshot.
-func start(t *testing.T, setup string, settings ...string) *pipeline {
+// startDebezium creates a database, and runs the connector of the manual with further settings until it has taken its snapshot.
+func startDebezium(t *testing.T, setup string, settings ...string) *debeziumPipeline {
 	if os.Getenv("WEIR_POSTGRES") == "" || os.Getenv("WEIR_DEBEZIUM") == "" {
 		t.Skip("WEIR_POSTGRES and WEIR_DEBEZIUM are not both set: no real server")
 	}
 	t.Parallel()
-	p := &pipeline{T: t, broker: kafkatest.Start(t), log: filepath.Join(t.TempDir(), "log")}
+	p := &debeziumPipeline{T: t, broker: kafkatest.Start(t), log: filepath.Join(t.TempDir(), "log")}
 	p.createDatabase()
 	p.exec(setup + "; CREATE TABLE customers (id int PRIMARY KEY); INSERT INTO customers VALUES (0)")
-	p.broker.CreateTopic(topic, 1)
+	p.broker.CreateTopic(debeziumTopic, 1)
 	var err error
 	p.producer, err = kgo.NewClient(kgo.SeedBrokers(p.broker.Addr()))
 	expect.NoError(t, err)
@@ -67,7 +67,7 @@ func start(t *testing.T, setup string, settings ...string) *pipeline {
 	return p
 }
 
-func (p *pipeline) createDatabase() {
+func (p *debeziumPipeline) createDatabase() {
 	url, err := os.ReadFile(filepath.Join(os.Getenv("WEIR_POSTGRES"), "url"))
 	expect.NoError(p.T, err)
 	config, err := pgx.ParseConfig(strings.TrimSpace(string(url)))
@@ -91,8 +91,8 @@ func (p *pipeline) createDatabase() {
 	})
 }
 
-func (p *pipeline) startEngine(settings []string) {
-	page, err := os.ReadFile(root + "/docs/connectors/debezium.md")
+func (p *debeziumPipeline) startEngine(settings []string) {
+	page, err := os.ReadFile(repositoryRoot + "/docs/connectors/debezium.md")
 	expect.NoError(p.T, err)
 	_, properties, _ := strings.Cut(string(page), "```properties\n")
 	properties, _, _ = strings.Cut(properties, "```")
@@ -104,7 +104,7 @@ func (p *pipeline) startEngine(settings []string) {
 	expect.NoError(p.T, os.WriteFile(file, []byte(properties), 0o600))
 
 	ctx, cancel := context.WithTimeout(p.Context(), 5*time.Minute)
-	engine := exec.CommandContext(ctx, root+"/scripts/debezium/debezium.sh", "run", file)
+	engine := exec.CommandContext(ctx, repositoryRoot+"/scripts/debezium/debezium.sh", "run", file)
 	log, err := os.Create(p.log)
 	expect.NoError(p.T, err)
 	defer log.Close()
@@ -122,27 +122,27 @@ func (p *pipeline) startEngine(settings []string) {
 	p.events.Buffer(nil, 16<<20)
 }
 
-func (p *pipeline) exec(sql string) {
+func (p *debeziumPipeline) exec(sql string) {
 	p.Helper()
 	_, err := p.db.Exec(p.Context(), sql)
 	expect.NoError(p.T, err)
 }
 
 // change runs statements, and returns when the topic has their events.
-func (p *pipeline) change(sql string) {
+func (p *debeziumPipeline) change(sql string) {
 	p.Helper()
 	p.fence++
 	p.exec(fmt.Sprintf("%s; INSERT INTO customers VALUES (%d)", sql, p.fence))
 	p.copyToFence()
 }
 
-func (p *pipeline) copyToFence() {
+func (p *debeziumPipeline) copyToFence() {
 	p.Helper()
 	orNil := func(text string) []byte { return append([]byte(nil), text...) }
 	for p.events.Scan() {
 		switch parts := strings.Split(p.events.Text(), "\t"); {
-		case parts[0] == topic:
-			expect.NoError(p.T, p.producer.ProduceSync(p.Context(), &kgo.Record{Topic: topic, Key: orNil(parts[1]), Value: orNil(parts[2])}).FirstErr())
+		case parts[0] == debeziumTopic:
+			expect.NoError(p.T, p.producer.ProduceSync(p.Context(), &kgo.Record{Topic: debeziumTopic, Key: orNil(parts[1]), Value: orNil(parts[2])}).FirstErr())
 		case strings.Contains(parts[1], fmt.Sprintf(`{"id":%d}`, p.fence)):
 			return
 		}
@@ -151,25 +151,23 @@ func (p *pipeline) copyToFence() {
 	p.Fatalf("the engine has ended (%v):\n%s", p.events.Err(), log)
 }
 
-type key struct{ ID int }
-
-// read reads the topic to its end, and returns the rows and the job's warnings.
-func read[V any](p *pipeline, source *kafka.TopicSource[connector.Upsert[key, V]]) (rows map[int]V, warnings string, err error) {
+// readDebezium reads the topic to its end, and returns the rows and the job's warnings.
+func readDebezium[V any](p *debeziumPipeline, source *kafka.TopicSource[connector.Upsert[primaryKey, V]]) (rows map[int]V, warnings string, err error) {
 	var log bytes.Buffer
-	out := collect.New[connector.Upsert[key, V]]()
+	out := collect.New[connector.Upsert[primaryKey, V]]()
 	err = runner.Run(p.Context(), "read", func(j *stream.Job) { stream.To(stream.From(j, "in", source), "out", out) },
 		runner.WithOption("kafka.bootstrap.servers", p.broker.Addr()), runner.WithOption("restart-strategy.type", "none"), runner.WithParallelism(1),
 		runner.WithLogger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
 	rows = map[int]V{}
 	for _, u := range out.Values() {
-		delete(rows, u.Key.ID)
+		delete(rows, int(u.Key.ID))
 		if u.Value != nil {
-			rows[u.Key.ID] = *u.Value
+			rows[int(u.Key.ID)] = *u.Value
 		}
 	}
 	return rows, log.String(), err
 }
 
-func readEvents[V any](p *pipeline, opts ...kafka.SourceOption) (map[int]V, string, error) {
-	return read(p, kafka.DebeziumSource(topic, codec.JSON[key](), codec.JSON[kafka.Debezium[V]](), append(opts, kafka.Until(kafka.Latest()))...))
+func readDebeziumEvents[V any](p *debeziumPipeline, opts ...kafka.SourceOption) (map[int]V, string, error) {
+	return readDebezium(p, kafka.DebeziumSource(debeziumTopic, codec.JSON[primaryKey](), codec.JSON[kafka.Debezium[V]](), append(opts, kafka.Until(kafka.Latest()))...))
 }
