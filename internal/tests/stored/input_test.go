@@ -120,7 +120,7 @@ func TestStateReadsBackAnEmptyEnumerationWithAnyCodec(t *testing.T) {
 		{state.Codec[charge](struct{ codec.Codec[charge] }{avro})}, {state.Codec[charge](opaqueCodec[charge]{avro})}} {
 		show := updating(func(c *charge, _ int64) string { return fmt.Sprint(*c) }, opts...)
 		dir := t.TempDir()
-		wantLines(t, process(t, dir, show, []int64{1, 2}), "{}", "{}")
-		wantLines(t, process(t, dir, show, []int64{1, 2, 3}), "{}")
+		wantLines(t, deployProcess(t, dir, show, []int64{1, 2}), "{}", "{}")
+		wantLines(t, deployProcess(t, dir, show, []int64{1, 2, 3}), "{}")
 	}
 }

@@ -47,9 +47,9 @@ func TestGoldenJSONFormIsConvertedWithOneWarning(t *testing.T) {
 	path, dir := storedInJSONForm(t), t.TempDir()
 	wantParts(t, strings.Join(checkNotes(t, path, updating(remember)), "\n"), `operator "process": state "value": `+note, "codec.JSON[stored.Account]()")
 	var first, second strings.Builder
-	wantLines(t, process(t, dir, updating(remember), []int64{1, 2, 3}, runner.WithRestore(path), warningsTo(&first)), "[2] 3", "[2 3] 6")
+	wantLines(t, deployProcess(t, dir, updating(remember), []int64{1, 2, 3}, runner.WithRestore(path), warningsTo(&first)), "[2] 3", "[2 3] 6")
 	wantParts(t, first.String(), note)
-	wantLines(t, process(t, dir, updating(remember), []int64{1, 2, 3, 4}, warningsTo(&second)), "[2 3 4] 10")
+	wantLines(t, deployProcess(t, dir, updating(remember), []int64{1, 2, 3, 4}, warningsTo(&second)), "[2 3 4] 10")
 	if strings.Contains(second.String(), note) {
 		t.Errorf("the second restore warns again:\n%s", &second)
 	}
@@ -58,7 +58,7 @@ func TestGoldenJSONFormIsConvertedWithOneWarning(t *testing.T) {
 func TestGoldenJSONFormKeepsItsResultsWithAJSONCodec(t *testing.T) {
 	path, newStep := storedInJSONForm(t), updating(remember, asJSON[Account]())
 	wantLines(t, checkNotes(t, path, newStep))
-	wantLines(t, process(t, t.TempDir(), newStep, []int64{1, 2, 3}, runner.WithRestore(path)), "[2] 3", "[3] 6")
+	wantLines(t, deployProcess(t, t.TempDir(), newStep, []int64{1, 2, 3}, runner.WithRestore(path)), "[2] 3", "[3] 6")
 }
 
 // The tag also serves aggregators that take no codec, and state that a restore has already converted.
@@ -70,11 +70,11 @@ func TestGoldenJSONFormKeepsItsResultsWithAnOmittedField(t *testing.T) {
 	newStep := updating(func(a *tagged, n int64) string { return remember((*Account)(a), n) })
 	path := storedInJSONForm(t)
 	wantLines(t, checkNotes(t, path, newStep))
-	wantLines(t, process(t, t.TempDir(), newStep, []int64{1, 2, 3}, runner.WithRestore(path)), "[2] 3", "[3] 6")
+	wantLines(t, deployProcess(t, t.TempDir(), newStep, []int64{1, 2, 3}, runner.WithRestore(path)), "[2] 3", "[3] 6")
 
 	converted := t.TempDir()
-	process(t, converted, updating(remember), []int64{1, 2}, runner.WithRestore(storedInJSONForm(t)))
-	wantLines(t, process(t, converted, newStep, []int64{1, 2, 3, 4}), "[3] 6", "[4] 10")
+	deployProcess(t, converted, updating(remember), []int64{1, 2}, runner.WithRestore(storedInJSONForm(t)))
+	wantLines(t, deployProcess(t, converted, newStep, []int64{1, 2, 3, 4}), "[3] 6", "[4] 10")
 }
 
 func TestGoldenJSONFormIsReadByPackageSavepoint(t *testing.T) {
@@ -89,27 +89,27 @@ func TestGoldenJSONFormIsReadByPackageSavepoint(t *testing.T) {
 
 func TestRestoreNamesAnUnmarshalerThatItNoLongerCalls(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, useQuota, []int64{5})
+	deployProcess(t, dir, useQuota, []int64{5})
 	var log strings.Builder
 	used := updating(func(q *Quota, _ int64) string { return fmt.Sprint(q.Used) })
-	wantLines(t, process(t, dir, used, []int64{5, 6}, warningsTo(&log)), "map[1:5]")
+	wantLines(t, deployProcess(t, dir, used, []int64{5, 6}, warningsTo(&log)), "map[1:5]")
 	wantParts(t, log.String(), "passes stored.Quota through its marshaling methods")
 }
 
 func TestAMigrationBetweenJSONTypesReadsStoredJSON(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, useQuota, []int64{5})
+	deployProcess(t, dir, useQuota, []int64{5})
 	migrating := updating(remember, state.Migrate(func(q QuotaV1) (Account, error) { return Account{ByDay: q.Used}, nil }))
-	wantLines(t, process(t, dir, migrating, []int64{5, 1}), "[1] 6")
-	wantLines(t, process(t, dir, migrating, []int64{5, 1, 2}), "[1 2] 8")
+	wantLines(t, deployProcess(t, dir, migrating, []int64{5, 1}), "[1] 6")
+	wantLines(t, deployProcess(t, dir, migrating, []int64{5, 1, 2}), "[1 2] 8")
 }
 
 func TestAMigrationReadsItsOldTypeWithAJSONCodec(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, useQuota, []int64{5})
+	deployProcess(t, dir, useQuota, []int64{5})
 	toLimit := state.Migrate(func(q Quota) (int64, error) { return q.Limit, nil }, codec.JSON[Quota]())
 	limits := updating(func(limit *int64, _ int64) string { return fmt.Sprint(*limit) }, toLimit)
-	wantLines(t, process(t, dir, limits, []int64{5, 6}), "100")
+	wantLines(t, deployProcess(t, dir, limits, []int64{5, 6}), "100")
 }
 
 func TestNestedAggregatorsKeepHiddenFields(t *testing.T) {

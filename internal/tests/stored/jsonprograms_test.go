@@ -39,7 +39,7 @@ func (c *Cart) UnmarshalJSON(text []byte) error {
 }
 
 func TestIndexThatUnmarshalJSONRebuilds(t *testing.T) {
-	wantLines(t, process(t, t.TempDir(), updating(func(c *Cart, sku int64) string {
+	wantLines(t, deployProcess(t, t.TempDir(), updating(func(c *Cart, sku int64) string {
 		if c.BySKU == nil {
 			c.BySKU = map[int64]*Line{}
 		}
@@ -63,7 +63,7 @@ type Account struct {
 }
 
 func TestHiddenFieldThatBeginsEmpty(t *testing.T) {
-	wantLines(t, process(t, t.TempDir(), updating(func(a *Account, cents int64) string {
+	wantLines(t, deployProcess(t, t.TempDir(), updating(func(a *Account, cents int64) string {
 		if cents > 500 {
 			a.Alerts = append(a.Alerts, fmt.Sprint("large payment of ", cents))
 		}
@@ -86,7 +86,7 @@ func TestHiddenPointerToASharedValue(t *testing.T) {
 		catalog.Prices[fmt.Sprint("sku-", i)] = i
 		records = append(records, 1000*i)
 	}
-	process(t, t.TempDir(), updating(func(b *Basket, _ int64) string {
+	deployProcess(t, t.TempDir(), updating(func(b *Basket, _ int64) string {
 		b.Catalog, b.Counts = catalog, map[int]int64{1: 1}
 		return ""
 	}, asJSON[Basket]()), records, runner.WithOption("state.backend.heap.memory", "128mb"))
@@ -117,14 +117,14 @@ var useQuota = updating(func(q *Quota, n int64) string {
 
 func TestNewFieldWithADefaultInUnmarshalJSON(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, updating(func(q *QuotaV1, n int64) string { q.Used = map[int]int64{1: n}; return "" }, asJSON[QuotaV1]()), []int64{5})
-	wantLines(t, process(t, dir, useQuota, []int64{5, 6}), "5 of 100")
+	deployProcess(t, dir, updating(func(q *QuotaV1, n int64) string { q.Used = map[int]int64{1: n}; return "" }, asJSON[QuotaV1]()), []int64{5})
+	wantLines(t, deployProcess(t, dir, useQuota, []int64{5, 6}), "5 of 100")
 }
 
 func TestStoredValueKeepsItsDefault(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, useQuota, []int64{5})
-	wantLines(t, process(t, dir, useQuota, []int64{5, 6}), "5 of 100")
+	deployProcess(t, dir, useQuota, []int64{5})
+	wantLines(t, deployProcess(t, dir, useQuota, []int64{5, 6}), "5 of 100")
 }
 
 type (
@@ -150,8 +150,8 @@ func (f *Firmware) UnmarshalJSON(text []byte) error {
 
 func TestFieldWhoseUnmarshalJSONReadsItsOldType(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, updating(func(d *DeviceV1, n int64) string { d.Firmware = n; return "" }, asJSON[DeviceV1]()), []int64{5})
-	wantLines(t, process(t, dir, updating(func(d *DeviceV2, _ int64) string { return string(d.Firmware) }, asJSON[DeviceV2]()), []int64{5, 6}), "5")
+	deployProcess(t, dir, updating(func(d *DeviceV1, n int64) string { d.Firmware = n; return "" }, asJSON[DeviceV1]()), []int64{5})
+	wantLines(t, deployProcess(t, dir, updating(func(d *DeviceV2, _ int64) string { return string(d.Firmware) }, asJSON[DeviceV2]()), []int64{5, 6}), "5")
 }
 
 type Customer struct {
@@ -164,7 +164,7 @@ type Customer struct {
 // weir inspect --output json prints the same values.
 func TestNamesInASnapshot(t *testing.T) {
 	dir := t.TempDir()
-	process(t, dir, updating(func(c *Customer, n int64) string {
+	deployProcess(t, dir, updating(func(c *Customer, n int64) string {
 		*c = Customer{UserID: n, ByYear: map[int]int64{2026: 3}, Since: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
 		return ""
 	}, asJSON[Customer]()), []int64{5})
@@ -189,7 +189,7 @@ func TestTimesWithinTheirBudget(t *testing.T) {
 	for i := range int64(30_000) {
 		records = append(records, 1000*i)
 	}
-	process(t, t.TempDir(), updating(func(v *Visits, _ int64) string {
+	deployProcess(t, t.TempDir(), updating(func(v *Visits, _ int64) string {
 		for hour := range 24 {
 			v.Times = append(v.Times, time.Date(2026, 3, 1, hour, 0, 0, 0, zone))
 		}
@@ -214,6 +214,6 @@ func TestChainOf6000Values(t *testing.T) {
 		return fmt.Sprint(length)
 	}, asJSON[Block]())
 	dir := t.TempDir()
-	process(t, dir, extend, []int64{1, 2})
-	wantLines(t, process(t, dir, extend, []int64{1, 2, 3}), "9000")
+	deployProcess(t, dir, extend, []int64{1, 2})
+	wantLines(t, deployProcess(t, dir, extend, []int64{1, 2, 3}), "9000")
 }

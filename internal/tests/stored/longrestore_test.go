@@ -71,7 +71,7 @@ func withLongRestore(t *testing.T, test func(*longRestore)) {
 				for key := range int64(longRestoreKeys) {
 					r.records = append(r.records, 1000*key)
 				}
-				process(t, "test://bucket", updating(func(c *charge, _ int64) string { c.Currency = "EUR"; return "" }),
+				deployProcess(t, "test://bucket", updating(func(c *charge, _ int64) string { c.Currency = "EUR"; return "" }),
 					r.records, r.opts...)
 				test(r)
 			})

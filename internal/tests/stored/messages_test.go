@@ -125,7 +125,7 @@ func TestStateOfMessagesGainsAndLosesItsCodec(t *testing.T) {
 		}, opts...)
 	}
 	dir, given := t.TempDir(), state.Codec(protobuf.For(&wrapperspb.StringValue{}))
-	wantLines(t, process(t, dir, appending(given), []int64{1}), "1")
-	wantLines(t, process(t, dir, appending(), []int64{1, 2}), "12")
-	wantLines(t, process(t, dir, appending(given), []int64{1, 2, 3}), "123")
+	wantLines(t, deployProcess(t, dir, appending(given), []int64{1}), "1")
+	wantLines(t, deployProcess(t, dir, appending(), []int64{1, 2}), "12")
+	wantLines(t, deployProcess(t, dir, appending(given), []int64{1, 2, 3}), "123")
 }

@@ -5,8 +5,6 @@ package stored
 import (
 	"io"
 	"log/slog"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/codec"
@@ -92,31 +90,8 @@ func deploy(t *testing.T, dir string, p pipeline, records []int64, opts ...runne
 	return out.Values()
 }
 
-// process is deploy for a process function.
-func process(t *testing.T, dir string, newStep func(*state.Registry) step, records []int64, opts ...runner.Option) []string {
+// deployProcess is deploy for a process function.
+func deployProcess(t *testing.T, dir string, newStep func(*state.Registry) step, records []int64, opts ...runner.Option) []string {
 	t.Helper()
 	return deploy(t, dir, processing(newStep), records, opts...)
-}
-
-func wantLines(t *testing.T, got []string, want ...string) {
-	t.Helper()
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func wantParts(t *testing.T, text string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			t.Errorf("%q is missing in:\n%s", part, text)
-		}
-	}
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }

@@ -12,10 +12,6 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func oneKey[T any](in stream.Stream[T]) stream.Keyed[int, T] {
-	return stream.KeyBy(in, func(T) int { return 0 })
-}
-
 // throughWindow returns what the function of a window receives for a record.
 func throughWindow[T any](t *testing.T, record T) T {
 	h := streamtest.New(t, func(in stream.Stream[T]) stream.Stream[T] {

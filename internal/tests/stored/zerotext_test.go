@@ -34,8 +34,8 @@ func readsBack[T any](t *testing.T, v T) {
 		return before
 	})
 	dir := t.TempDir()
-	wantLines(t, process(t, dir, swap, []int64{1, 2})[1:], fmt.Sprint(v))
-	wantLines(t, process(t, dir, swap, []int64{1, 2, 3}), fmt.Sprint(v))
+	wantLines(t, deployProcess(t, dir, swap, []int64{1, 2})[1:], fmt.Sprint(v))
+	wantLines(t, deployProcess(t, dir, swap, []int64{1, 2, 3}), fmt.Sprint(v))
 }
 
 type owned struct {
@@ -64,8 +64,8 @@ func TestAZeroValueThatItsUnmarshalerRefusesIsReadBack(t *testing.T) {
 func TestANewNullUUIDIsZero(t *testing.T) {
 	type unowned struct{ Name string }
 	dir := t.TempDir()
-	process(t, dir, updating(func(u *unowned, _ int64) string { u.Name = "a"; return "" }), []int64{1})
-	wantLines(t, process(t, dir, updating(func(o *owned, _ int64) string { return fmt.Sprint(o.Name, o.Owner.Valid) }), []int64{1, 2}), "afalse")
+	deployProcess(t, dir, updating(func(u *unowned, _ int64) string { u.Name = "a"; return "" }), []int64{1})
+	wantLines(t, deployProcess(t, dir, updating(func(o *owned, _ int64) string { return fmt.Sprint(o.Name, o.Owner.Valid) }), []int64{1, 2}), "afalse")
 }
 
 // Operator state uses these codecs for a value that keyed state would copy.

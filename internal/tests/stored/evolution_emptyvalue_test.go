@@ -1,6 +1,6 @@
 //go:build long
 
-package evolution
+package stored
 
 import (
 	"testing"

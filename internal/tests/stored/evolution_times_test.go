@@ -1,6 +1,6 @@
 //go:build long
 
-package evolution
+package stored
 
 import (
 	"errors"
@@ -34,7 +34,7 @@ type shownTimes map[string][]time.Time
 
 // declare adds places that store a value which is only a time. Each record of the run stands for all instants, and
 // each instant is its own key.
-func (s shownTimes) declare(r *run) {
+func (s shownTimes) declare(r *saleRun) {
 	type (
 		times = stream.Keyed[time.Time, time.Time]
 		span  = window.Span
@@ -62,12 +62,12 @@ func (s shownTimes) declare(r *run) {
 	in, hourly := only(pattern.Any[int64]), window.Tumbling(time.Hour)
 	sides := stream.Connect(only(func(n int64) bool { return n == 0 }), only(func(n int64) bool { return n == 1 }))
 	twice := pattern.Begin("a", pattern.Any[time.Time]).Next("b", pattern.Any[time.Time]).Within(time.Hour)
-	discard(stream.Union(
-		stream.Map(stream.Reduce(in, "reduce", first[time.Time]), func(at time.Time) int { return show("reduce", at) }),
-		stream.RunningTop(in, "running-top", 2, score[time.Time], func(_ time.Time, top []time.Time) int { return show("running-top", top...) }),
+	discardResults(stream.Union(
+		stream.Map(stream.Reduce(in, "reduce", keepFirst[time.Time]), func(at time.Time) int { return show("reduce", at) }),
+		stream.RunningTop(in, "running-top", 2, equalScore[time.Time], func(_ time.Time, top []time.Time) int { return show("running-top", top...) }),
 		stream.Aggregate(in, "collect", hourly, agg.Collect(func(at time.Time) time.Time { return at }), list("collect")),
-		stream.Aggregate(in, "top", hourly, agg.Top(2, score[time.Time]), list("top")),
-		stream.Aggregate(in, "top-n", hourly, agg.TopN(2, score[time.Time], codecOf[time.Time]()), list("top-n")),
+		stream.Aggregate(in, "top", hourly, agg.Top(2, equalScore[time.Time]), list("top")),
+		stream.Aggregate(in, "top-n", hourly, agg.TopN(2, equalScore[time.Time], codecOf[time.Time]()), list("top-n")),
 		stream.Apply(in, "apply", hourly, func(_ time.Time, _ span, all []time.Time, emit func(int)) error {
 			emit(show("apply", all...))
 			return nil
@@ -116,7 +116,7 @@ func (f *timeStates) Process(_ *stream.Ctx[time.Time, int], at time.Time) error 
 // expectAll restores a savepoint, and fails unless each place shows each instant in the zone, and no other instant.
 func expectAll(t *testing.T, savepoint string, zone *time.Location) {
 	t.Helper()
-	shown, r := shownTimes{}, &run{t: t, restored: true}
+	shown, r := shownTimes{}, &saleRun{t: t, restored: true}
 	expect.NoError(t, r.finish(local.Options{RestorePath: savepoint}, shown.declare))
 	if len(shown) != 14 {
 		t.Errorf("only %d places have shown a time: %v", len(shown), shown)
@@ -136,14 +136,14 @@ func expectAll(t *testing.T, savepoint string, zone *time.Location) {
 }
 
 func TestStoredTimeKeepsItsZone(t *testing.T) {
-	expectAll(t, stop(t, "", shownTimes{}.declare), tokyo)
+	expectAll(t, stopBetweenSales(t, "", shownTimes{}.declare), tokyo)
 }
 
 func TestGoldenTimesKeepTheirZones(t *testing.T) {
-	expectAll(t, golden.Copy(t, "testdata/golden/a94e94c4-times", func() string { return stop(t, "", shownTimes{}.declare) }), tokyo)
+	expectAll(t, golden.Copy(t, "testdata/evolution/a94e94c4-times", func() string { return stopBetweenSales(t, "", shownTimes{}.declare) }), tokyo)
 }
 
 // The release has stored these times as codec.Time does. The keys find their state, so their encoding is unchanged.
 func TestGoldenTimesKeepTheirInstants(t *testing.T) {
-	expectAll(t, golden.Copy(t, "testdata/golden/3930768c-times", func() string { return stop(t, "", shownTimes{}.declare) }), time.UTC)
+	expectAll(t, golden.Copy(t, "testdata/evolution/3930768c-times", func() string { return stopBetweenSales(t, "", shownTimes{}.declare) }), time.UTC)
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package changes
+package stored
 
 import (
 	"fmt"
@@ -16,17 +16,17 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// change is one case of a row of the manual.
-type change struct {
-	old, new job
-	// steps are those of run.play. A "|" marks the restore.
+// jobChange is one case of a row of the manual.
+type jobChange struct {
+	old, new jobVersion
+	// steps are those of versionRun.play. A "|" marks the restore.
 	steps string
 	// want lists the results of the new job, and message is a part of its log or its refusal.
 	want, message string
 }
 
-// documented returns the result of each row of the table of changes.
-func documented(t *testing.T) map[string]string {
+// documentedChanges returns the result of each row of the table of changes.
+func documentedChanges(t *testing.T) map[string]string {
 	page, err := os.ReadFile("../../../docs/reference/changes.md")
 	if err != nil {
 		t.Fatal(err)
@@ -42,8 +42,8 @@ func documented(t *testing.T) map[string]string {
 }
 
 func TestTableOfChanges(t *testing.T) {
-	rows, cases := documented(t), map[string][]change{}
-	for _, group := range []map[string][]change{
+	rows, cases := documentedChanges(t), map[string][]jobChange{}
+	for _, group := range []map[string][]jobChange{
 		jobChanges(), typeChanges(), aggregateChanges(), windowChanges(), resultChanges(), joinChanges(), sequenceChanges(),
 	} {
 		maps.Copy(cases, group)
@@ -69,11 +69,11 @@ func TestTableOfChanges(t *testing.T) {
 }
 
 // test applies the change. With the lsm backend, a rescale directly follows, which reuses the new files.
-func (c change) test(t *testing.T, result string, backend stream.StateBackend) {
+func (c jobChange) test(t *testing.T, result string, backend stream.StateBackend) {
 	before, after, _ := strings.Cut(c.steps, "|")
-	old := start(t, c.old, streamtest.Backend(backend))
+	old := startVersion(t, c.old, streamtest.Backend(backend))
 	old.play(before)
-	r := start(t, c.new, streamtest.Backend(backend), streamtest.From(old.Snapshot()))
+	r := startVersion(t, c.new, streamtest.Backend(backend), streamtest.From(old.Snapshot()))
 	if result == "Refused" {
 		expect.Error(t, r.Try(r.End), c.message)
 		return
@@ -105,7 +105,7 @@ func resultIn(log string) string {
 func TestMigrationPrecedesTheRulesOfAnAggregator(t *testing.T) {
 	type oldAccumulator []byte
 	reset := stream.MigrateAccumulator(func(oldAccumulator) ([]byte, error) { return nil, nil })
-	one, two := agg.Fields(count), agg.Fields(count, sum)
-	change{running(one), running(two, reset), "a5 | a2", "{1 2 []}@2", ""}.test(t, "Accepted", stream.Heap)
-	change{windows(tumbling, one), windows(tumbling, two, reset), "a5 | a2 w99", "{1 2 []}@99", ""}.test(t, "Accepted", stream.Heap)
+	one, two := agg.Fields(countField), agg.Fields(countField, sumField)
+	jobChange{runningAggregate(one), runningAggregate(two, reset), "a5 | a2", "{1 2 []}@2", ""}.test(t, "Accepted", stream.Heap)
+	jobChange{windowed(tumbling, one), windowed(tumbling, two, reset), "a5 | a2 w99", "{1 2 []}@99", ""}.test(t, "Accepted", stream.Heap)
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package evolution
+package stored
 
 import (
 	"encoding/binary"
@@ -53,7 +53,7 @@ func (tally[Acc]) Result(acc *Acc) (string, bool)   { return fmt.Sprintf("%+v", 
 func (tally[Acc]) Kind() string                     { return "tally" }
 
 // tallyJobs are the jobs of one version: with the aggregator alone, and within agg.Pair and agg.Fields.
-type tallyJobs struct{ alone, nested func(*run) }
+type tallyJobs struct{ alone, nested func(*saleRun) }
 
 func jobsOf[Acc any](fresh Acc, add func(*Acc, int64) int64) tallyJobs {
 	a := agg.Aggregator[original, Acc, string](tally[Acc]{fresh, add})
@@ -63,7 +63,7 @@ func jobsOf[Acc any](fresh Acc, add func(*Acc, int64) int64) tallyJobs {
 		if got != want {
 			return []original{{Tax: -1}} // The test fails on this record.
 		}
-		return []original{sale[original](1)}
+		return []original{numberedSale[original](1)}
 	}
 	type result struct {
 		Alone string
@@ -91,7 +91,7 @@ func TestChangedAccumulatorGetsNewFieldsFromInit(t *testing.T) {
 	for from, old := range versions {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
-			alone, nested := stop(t, "", old.alone), stop(t, "", old.nested)
+			alone, nested := stopBetweenSales(t, "", old.alone), stopBetweenSales(t, "", old.nested)
 			for to, changed := range versions {
 				t.Run(to, func(t *testing.T) {
 					requireWarnings(t, alone, changed.alone, 3, 0)
@@ -104,8 +104,8 @@ func TestChangedAccumulatorGetsNewFieldsFromInit(t *testing.T) {
 
 func TestGoldenEncodedAccumulators(t *testing.T) {
 	versions := tallyVersions()
-	alone := golden.Copy(t, "testdata/golden/encoded1", func() string { return stop(t, "", versions["map"].alone) })
-	nested := golden.Copy(t, "testdata/golden/encoded-parts1", func() string { return stop(t, "", versions["map"].nested) })
+	alone := golden.Copy(t, "testdata/evolution/encoded1", func() string { return stopBetweenSales(t, "", versions["map"].alone) })
+	nested := golden.Copy(t, "testdata/evolution/encoded-parts1", func() string { return stopBetweenSales(t, "", versions["map"].nested) })
 	for _, name := range []string{"map", "no pointers"} {
 		requireWarnings(t, alone, versions[name].alone, 3, 0)
 		requireWarnings(t, nested, versions[name].nested, 6, 0)
@@ -121,27 +121,27 @@ func TestMigrationBetweenBytesAndAnEncodedAccumulator(t *testing.T) {
 	encoded := tally[withString]{add: func(a *withString, n int64) int64 { a.Cents += n; return a.Cents }}
 	var got string
 	keep := func(_ int, _ window.Span, result string) int { got = result; return 0 }
-	asBytes := func(opts ...stream.Option) func(*run) {
-		return func(r *run) {
-			discard(stream.Aggregate(keyed[original](r), "op", window.Tumbling(time.Hour), inBytes, keep, opts...))
+	asBytes := func(opts ...stream.Option) func(*saleRun) {
+		return func(r *saleRun) {
+			discardResults(stream.Aggregate(keyedSales[original](r), "op", window.Tumbling(time.Hour), inBytes, keep, opts...))
 		}
 	}
-	asStruct := func(opts ...stream.Option) func(*run) {
-		return func(r *run) {
-			discard(stream.Aggregate(keyed[original](r), "op", window.Tumbling(time.Hour), encoded, keep, opts...))
+	asStruct := func(opts ...stream.Option) func(*saleRun) {
+		return func(r *saleRun) {
+			discardResults(stream.Aggregate(keyedSales[original](r), "op", window.Tumbling(time.Hour), encoded, keep, opts...))
 		}
 	}
 	toStruct := stream.MigrateAccumulator(func(old []byte) (withString, error) { return withString{inBytes.add(&old, 0), "EUR"}, nil })
 	toBytes := stream.MigrateAccumulator(func(old withString) ([]byte, error) { return binary.AppendVarint(nil, old.Cents), nil })
-	for want, c := range map[string]struct{ old, unmigrated, migrated func(*run) }{
+	for want, c := range map[string]struct{ old, unmigrated, migrated func(*saleRun) }{
 		"{Cents:5000 Unit:EUR}":                    {asBytes(), asStruct(), asStruct(toStruct)},
 		fmt.Sprint(binary.AppendVarint(nil, 5000)): {asStruct(), asBytes(), asBytes(toBytes)},
 	} {
-		restore := local.Options{RestorePath: stop(t, "", c.old)}
-		if err := (&run{t: t}).finish(restore, c.unmigrated); err == nil || !strings.Contains(err.Error(), "MigrateAccumulator") {
+		restore := local.Options{RestorePath: stopBetweenSales(t, "", c.old)}
+		if err := (&saleRun{t: t}).finish(restore, c.unmigrated); err == nil || !strings.Contains(err.Error(), "MigrateAccumulator") {
 			t.Errorf("got %v, want a refusal that names the migration", err)
 		}
-		if err := (&run{t: t}).finish(restore, c.migrated); err != nil || got != want {
+		if err := (&saleRun{t: t}).finish(restore, c.migrated); err != nil || got != want {
 			t.Errorf("got %s and the error %v, want %s", got, err, want)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build long
 
-package evolution
+package stored
 
 import (
 	"strings"
@@ -22,7 +22,7 @@ func hourly[T any](t *testing.T, f func(a, b T) T, c codec.Codec[T], opts ...str
 }
 
 func openWindow(t *testing.T, opts ...streamtest.Option) *streamtest.Snapshot {
-	h := hourly(t, first[original], codecOf[original](), opts...)
+	h := hourly(t, keepFirst[original], codecOf[original](), opts...)
 	h.PushAt(time.UnixMilli(1), original{Cents: 5000, Refunds: 1})
 	return h.Snapshot()
 }
@@ -41,14 +41,14 @@ func TestReducedRecordKeepsItsValuesWhenFieldsAreReordered(t *testing.T) {
 }
 
 func TestReducedRecordGetsANewField(t *testing.T) {
-	h := hourly(t, first[added], codecOf[added]()).Restore(openWindow(t))
+	h := hourly(t, keepFirst[added], codecOf[added]()).Restore(openWindow(t))
 	h.End()
 	h.Expect(added{Cents: 5000, Refunds: 1})
 }
 
 func TestReducedRecordOfAnotherTypeNeedsAMigration(t *testing.T) {
 	type price struct{ Euros int64 }
-	stored, h := openWindow(t), hourly(t, first[price], codecOf[price]())
+	stored, h := openWindow(t), hourly(t, keepFirst[price], codecOf[price]())
 	if err := h.Try(func() { h.Restore(stored) }); err == nil || !strings.Contains(err.Error(), "codec.Migrate") {
 		t.Errorf("got %v, want a refusal that names codec.Migrate", err)
 	}
@@ -56,7 +56,7 @@ func TestReducedRecordOfAnotherTypeNeedsAMigration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h = hourly(t, first[price], c).Restore(stored)
+	h = hourly(t, keepFirst[price], c).Restore(stored)
 	h.End()
 	h.Expect(price{50})
 }

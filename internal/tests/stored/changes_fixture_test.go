@@ -1,6 +1,6 @@
 //go:build long
 
-package changes
+package stored
 
 import (
 	"bytes"
@@ -38,14 +38,14 @@ func isA(e event) bool         { return e.Kind == 'a' }
 func isB(e event) bool         { return e.Kind == 'b' }
 
 type (
-	events  = stream.Stream[event]
-	results = stream.Stream[string]
-	job     = func(events) results
+	events     = stream.Stream[event]
+	results    = stream.Stream[string]
+	jobVersion = func(events) results
 )
 
-// run is a running job and its warnings. With the lsm backend, a harness spills every collection, and
+// versionRun is a running job and its warnings. With the lsm backend, a harness spills every collection, and
 // its snapshots are the backend's files.
-type run struct {
+type versionRun struct {
 	*streamtest.Harness[event, string]
 	log bytes.Buffer
 }
@@ -57,15 +57,15 @@ type loggingTest struct {
 
 func (t loggingTest) Output() io.Writer { return t.log }
 
-func start(t *testing.T, j job, opts ...streamtest.Option) *run {
-	r := &run{}
+func startVersion(t *testing.T, j jobVersion, opts ...streamtest.Option) *versionRun {
+	r := &versionRun{}
 	r.Harness = streamtest.New(loggingTest{t, &r.log}, j, append(opts, streamtest.MaxParallelism(4),
 		streamtest.Timestamps(func(e event) time.Time { return time.UnixMilli(e.At) }))...)
 	return r
 }
 
 // play applies steps such as "a1 b2 w3 c4 .": records, a watermark, milliseconds of the wall clock, and the end.
-func (r *run) play(steps string) {
+func (r *versionRun) play(steps string) {
 	for step := range strings.FieldsSeq(steps) {
 		switch n, _ := strconv.ParseInt(step[1:], 10, 64); step[0] {
 		case 'w':
@@ -81,7 +81,7 @@ func (r *run) play(steps string) {
 }
 
 // takeFrom returns the sorted results from an event time on, as "VALUE@TIME".
-func (r *run) takeFrom(millis int64) (all []string) {
+func (r *versionRun) takeFrom(millis int64) (all []string) {
 	for _, v := range r.TakeRecords() {
 		if at := v.Time.UnixMilli(); at >= millis {
 			all = append(all, fmt.Sprintf("%s@%d", v.Value, at))
@@ -99,10 +99,10 @@ func sides(in events) stream.Connected[stream.Keyed[int, event], stream.Keyed[in
 	return stream.Connect(byKey(stream.Filter(in, isA)), byKey(stream.Filter(in, isB)))
 }
 
-func show[T any](v T) string         { return fmt.Sprint(v) }
-func both[A, B any](a A, b B) string { return fmt.Sprintf("%v-%v", a, b) }
+func show[T any](v T) string             { return fmt.Sprint(v) }
+func showBoth[A, B any](a A, b B) string { return fmt.Sprintf("%v-%v", a, b) }
 
-func windows[Acc, R any](w window.Assigner, a agg.Aggregator[event, Acc, R], opts ...stream.Option) job {
+func windowed[Acc, R any](w window.Assigner, a agg.Aggregator[event, Acc, R], opts ...stream.Option) jobVersion {
 	return func(in events) results {
 		return stream.Aggregate(byKey(in), "op", w, a, func(_ int, _ window.Span, r R) string { return show(r) }, opts...)
 	}
@@ -110,18 +110,18 @@ func windows[Acc, R any](w window.Assigner, a agg.Aggregator[event, Acc, R], opt
 
 var tumbling = window.Tumbling(100 * ms)
 
-func counts(w window.Assigner, opts ...stream.Option) job {
-	return windows(w, agg.Count[event](), opts...)
+func counts(w window.Assigner, opts ...stream.Option) jobVersion {
+	return windowed(w, agg.Count[event](), opts...)
 }
-func triggered(t window.Trigger) job { return counts(tumbling, stream.Trigger(t)) }
+func triggered(t window.Trigger) jobVersion { return counts(tumbling, stream.Trigger(t)) }
 
-func running[Acc, R any](a agg.Aggregator[event, Acc, R], opts ...stream.Option) job {
+func runningAggregate[Acc, R any](a agg.Aggregator[event, Acc, R], opts ...stream.Option) jobVersion {
 	return func(in events) results {
 		return stream.RunningAggregate(byKey(in), "op", a, func(_ int, r R) string { return show(r) }, opts...)
 	}
 }
 
-func runningTop(n int) job {
+func runningTop(n int) jobVersion {
 	return func(in events) results {
 		return stream.RunningTop(byKey(in), "op", n, event.value, func(_ int, top []event) string { return show(top) })
 	}
@@ -133,46 +133,46 @@ type stats struct {
 }
 
 var (
-	count = agg.Into(func(s *stats) *int64 { return &s.Count }, agg.Count[event]())
-	sum   = agg.Into(func(s *stats) *int64 { return &s.Sum }, agg.Sum(event.value))
+	countField = agg.Into(func(s *stats) *int64 { return &s.Count }, agg.Count[event]())
+	sumField   = agg.Into(func(s *stats) *int64 { return &s.Sum }, agg.Sum(event.value))
 )
 
-func best(n int) agg.Field[event, stats] {
+func bestField(n int) agg.Field[event, stats] {
 	return agg.Into(func(s *stats) *[]event { return &s.Best }, agg.Top(n, event.value))
 }
 
-func inner(lower, upper time.Duration, opts ...stream.Option) job {
+func innerJoin(lower, upper time.Duration, opts ...stream.Option) jobVersion {
 	return func(in events) results {
-		return stream.IntervalJoin(sides(in), "op", lower, upper, both[event, event], opts...)
+		return stream.IntervalJoin(sides(in), "op", lower, upper, showBoth[event, event], opts...)
 	}
 }
 
-func full(lower, upper time.Duration, opts ...stream.Option) job {
+func fullJoin(lower, upper time.Duration, opts ...stream.Option) jobVersion {
 	return func(in events) results {
-		return stream.FullIntervalJoin(sides(in), "op", lower, upper, both[*event, *event], opts...)
+		return stream.FullIntervalJoin(sides(in), "op", lower, upper, showBoth[*event, *event], opts...)
 	}
 }
 
-func temporal(retention time.Duration) job {
+func temporalJoin(retention time.Duration) jobVersion {
 	return func(in events) results {
-		return stream.LeftTemporalJoin(sides(in), "op", retention, both[event, *event])
+		return stream.LeftTemporalJoin(sides(in), "op", retention, showBoth[event, *event])
 	}
 }
 
 var aThenB = pattern.Begin("a", isA).FollowedBy("b", isB)
 
-func match(p pattern.Pattern[event]) job {
+func matching(p pattern.Pattern[event]) jobVersion {
 	return func(in events) results {
-		return stream.Match(byKey(in), "op", p, func(_ int, m pattern.Match[event]) string { return both(m.First("a"), m.First("b")) })
+		return stream.Match(byKey(in), "op", p, func(_ int, m pattern.Match[event]) string { return showBoth(m.First("a"), m.First("b")) })
 	}
 }
 
-func dedupe(ttl time.Duration, opts ...stream.Option) job {
+func dedupe(ttl time.Duration, opts ...stream.Option) jobVersion {
 	return func(in events) results { return stream.Map(stream.Dedupe(byKey(in), "op", ttl, opts...), show) }
 }
 
-// then appends a window to a job, which loses the results that are late.
-func then(j job) job {
+// thenWindow appends a window to a job, which loses the results that are late.
+func thenWindow(j jobVersion) jobVersion {
 	return func(in events) results {
 		return stream.AggregateAll(j(in), "next", window.Tumbling(ms), agg.Count[string](), func(_ window.Span, n int64) string { return show(n) })
 	}
@@ -188,7 +188,7 @@ type (
 		Shop     string
 		Sum, Tip int32
 	}
-	renamed struct {
+	withTotal struct {
 		Shop  string
 		Total int32
 	}
@@ -199,8 +199,8 @@ type (
 	}
 )
 
-// record returns a T whose strings hold the kind of e, and whose integers hold its value.
-func record[T any](e event) (v T) {
+// recordOf returns a T whose strings hold the kind of e, and whose integers hold its value.
+func recordOf[T any](e event) (v T) {
 	for _, f := range reflect.ValueOf(&v).Elem().Fields() {
 		if f.CanInt() {
 			f.SetInt(e.At)
@@ -211,53 +211,53 @@ func record[T any](e event) (v T) {
 	return v
 }
 
-func records[T any](in events) stream.Keyed[int, T] {
-	return stream.KeyBy(stream.Map(in, record[T]), func(T) int { return 0 })
+func keyedRecords[T any](in events) stream.Keyed[int, T] {
+	return oneKey(stream.Map(in, recordOf[T]))
 }
 
 // ranked emits the two records of each window that are first in the order of their contents.
 func ranked[T any](in events) results {
-	return stream.Aggregate(records[T](in), "op", tumbling, agg.Top(2, func(T) int { return 0 }), func(_ int, _ window.Span, top []T) string { return show(top) })
+	return stream.Aggregate(keyedRecords[T](in), "op", tumbling, agg.Top(2, func(T) int { return 0 }), func(_ int, _ window.Span, top []T) string { return show(top) })
 }
 
 func reduced[T any](in events) results {
-	return stream.Map(stream.Reduce(records[T](in), "op", func(a, _ T) T { return a }), show)
+	return stream.Map(stream.Reduce(keyedRecords[T](in), "op", keepFirst[T]), show)
 }
 
-type function func(event) (any, error)
+type eventFunction func(event) (any, error)
 
-func (f function) Process(c *stream.Ctx[int, string], e event) error {
+func (f eventFunction) Process(c *stream.Ctx[int, string], e event) error {
 	v, err := f(e)
 	c.Emit(show(v))
 	return err
 }
 
-func process(declare func(*state.Registry) function) job {
+func processEvents(declare func(*state.Registry) eventFunction) jobVersion {
 	return func(in events) results { return stream.Process(byKey(in), "op", declare) }
 }
 
-// previous declares a value state, and emits the record before each record.
-func previous[T any](r *state.Registry, opts ...state.Option) function {
+// previousRecord declares a value state, and emits the record before each record.
+func previousRecord[T any](r *state.Registry, opts ...state.Option) eventFunction {
 	s := state.ValueIn[T](r, "s", opts...)
 	return func(e event) (any, error) {
 		v, err := s.Get()
 		if err != nil {
 			return nil, err
 		}
-		return v, s.Set(record[T](e))
+		return v, s.Set(recordOf[T](e))
 	}
 }
 
-func value[T any](opts ...state.Option) job {
-	return process(func(r *state.Registry) function { return previous[T](r, opts...) })
+func inValueState[T any](opts ...state.Option) jobVersion {
+	return processEvents(func(r *state.Registry) eventFunction { return previousRecord[T](r, opts...) })
 }
 
 // unionList emits the first element of an operator state.
-func unionList[T any]() job {
-	return process(func(r *state.Registry) function {
+func unionList[T any]() jobVersion {
+	return processEvents(func(r *state.Registry) eventFunction {
 		s := state.UnionListIn[T](r, "s")
 		return func(e event) (any, error) {
-			s.Add(record[T](e))
+			s.Add(recordOf[T](e))
 			return s.Get()[0], nil
 		}
 	})

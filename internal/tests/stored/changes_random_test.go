@@ -1,6 +1,6 @@
 //go:build long
 
-package changes
+package stored
 
 import (
 	"flag"
@@ -18,36 +18,40 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func span(r *rand.Rand) time.Duration { return time.Duration(1+r.IntN(60)) * ms }
+func randomSpan(r *rand.Rand) time.Duration { return time.Duration(1+r.IntN(60)) * ms }
 
 func randomFields(r *rand.Rand) agg.Aggregator[event, []byte, stats] {
-	all := []agg.Field[event, stats]{count, sum, best(1 + r.IntN(4))}
+	all := []agg.Field[event, stats]{countField, sumField, bestField(1 + r.IntN(4))}
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return agg.Fields(all[:1+r.IntN(len(all))]...)
 }
 
-func randomJoin(join func(lower, upper time.Duration, opts ...stream.Option) job, opts ...stream.Option) func(*rand.Rand) job {
-	return func(r *rand.Rand) job {
-		lower := span(r) - 40*ms
-		return join(lower, lower+span(r), opts...)
+func randomJoin(join func(lower, upper time.Duration, opts ...stream.Option) jobVersion, opts ...stream.Option) func(*rand.Rand) jobVersion {
+	return func(r *rand.Rand) jobVersion {
+		lower := randomSpan(r) - 40*ms
+		return join(lower, lower+randomSpan(r), opts...)
 	}
 }
 
 // Each family returns random versions of a job, which can all restore each other's snapshots.
-var families = map[string]func(*rand.Rand) job{
-	"tumbling":   func(r *rand.Rand) job { return windows(tumbling, randomFields(r)) },
-	"sliding":    func(r *rand.Rand) job { return windows(window.Sliding(60*ms, 20*ms), randomFields(r)) },
-	"cumulative": func(r *rand.Rand) job { return windows(window.Cumulative(60*ms, 20*ms), randomFields(r)) },
-	"trigger": func(r *rand.Rand) job {
-		return windows(tumbling, randomFields(r), stream.Trigger(window.EarlyProcessingTime(span(r))))
+var families = map[string]func(*rand.Rand) jobVersion{
+	"tumbling":   func(r *rand.Rand) jobVersion { return windowed(tumbling, randomFields(r)) },
+	"sliding":    func(r *rand.Rand) jobVersion { return windowed(window.Sliding(60*ms, 20*ms), randomFields(r)) },
+	"cumulative": func(r *rand.Rand) jobVersion { return windowed(window.Cumulative(60*ms, 20*ms), randomFields(r)) },
+	"trigger": func(r *rand.Rand) jobVersion {
+		return windowed(tumbling, randomFields(r), stream.Trigger(window.EarlyProcessingTime(randomSpan(r))))
 	},
-	"ranked records": func(r *rand.Rand) job { return []job{ranked[sale], ranked[withTip], ranked[withHours]}[r.IntN(3)] },
-	"inner join":     randomJoin(inner),
-	"full join":      randomJoin(full),
-	"first time":     randomJoin(full, stream.KeepFirstTime()),
-	"temporal join":  func(r *rand.Rand) job { return temporal(span(r)) },
-	"pattern":        func(r *rand.Rand) job { return match(aThenB.Within(span(r))) },
-	"absence":        func(r *rand.Rand) job { return match(aThenB.NotFollowedBy("c", isA).Within(span(r) + 10*ms)) },
+	"ranked records": func(r *rand.Rand) jobVersion {
+		return []jobVersion{ranked[sale], ranked[withTip], ranked[withHours]}[r.IntN(3)]
+	},
+	"inner join":    randomJoin(innerJoin),
+	"full join":     randomJoin(fullJoin),
+	"first time":    randomJoin(fullJoin, stream.KeepFirstTime()),
+	"temporal join": func(r *rand.Rand) jobVersion { return temporalJoin(randomSpan(r)) },
+	"pattern":       func(r *rand.Rand) jobVersion { return matching(aThenB.Within(randomSpan(r))) },
+	"absence": func(r *rand.Rand) jobVersion {
+		return matching(aThenB.NotFollowedBy("c", isA).Within(randomSpan(r) + 10*ms))
+	},
 }
 
 var seeds = flag.Uint64("seeds", 1, "the factor for the number of seeds of TestRandomChanges")
@@ -66,7 +70,7 @@ func TestRandomChanges(t *testing.T) {
 }
 
 // feed pushes the rounds from first to last-1. A round has records up to 40 ms after its watermark.
-func (r *run) feed(rounds [][]event, first, last int) {
+func (r *versionRun) feed(rounds [][]event, first, last int) {
 	for i := first; i < last; i++ {
 		r.Push(rounds[i]...)
 		r.Watermark(time.UnixMilli(int64(10 * i)))
@@ -75,7 +79,7 @@ func (r *run) feed(rounds [][]event, first, last int) {
 
 // changeRandomly replaces a job several times. From the reported event time on, each version must emit
 // what it would have emitted if it had run from the beginning.
-func changeRandomly(t *testing.T, r *rand.Rand, version func(*rand.Rand) job, backend stream.StateBackend) {
+func changeRandomly(t *testing.T, r *rand.Rand, version func(*rand.Rand) jobVersion, backend stream.StateBackend) {
 	rounds := make([][]event, 100)
 	for i := range rounds {
 		for range 1 + r.IntN(4) {
@@ -86,14 +90,14 @@ func changeRandomly(t *testing.T, r *rand.Rand, version func(*rand.Rand) job, ba
 	complete, compared := int64(math.MinInt64), 0
 	for first := 0; first < len(rounds); {
 		j, last := version(r), min(first+1+r.IntN(40), len(rounds))
-		changed := start(t, j, append(restore, streamtest.Backend(backend), streamtest.Parallelism(1+r.IntN(2)))...)
+		changed := startVersion(t, j, append(restore, streamtest.Backend(backend), streamtest.Parallelism(1+r.IntN(2)))...)
 		middle := first + r.IntN(last-first)
 		changed.feed(rounds, first, middle)
 		changed.Rescale(1 + r.IntN(2))
 		changed.feed(rounds, middle, last)
 		complete = max(complete, reportedTime(t, changed.log.String()))
 
-		fresh := start(t, j)
+		fresh := startVersion(t, j)
 		fresh.feed(rounds, 0, first)
 		fresh.Take()
 		fresh.feed(rounds, first, last)

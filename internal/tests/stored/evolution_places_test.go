@@ -1,6 +1,6 @@
 //go:build long
 
-package evolution
+package stored
 
 import (
 	"context"
@@ -29,23 +29,25 @@ import (
 // place is a job that stores a type. After a change of the type, the restored job must show the
 // stored record seen times, or fail with the refusal.
 type place struct {
-	declare func(*run)
+	declare func(*saleRun)
 	seen    int
 	refusal string
 	// uncommitted is true if the first run ends with errCommit instead of a savepoint.
 	uncommitted bool
 }
 
-func converts(seen int, declare func(*run)) place   { return place{declare: declare, seen: seen} }
-func refuses(text string, declare func(*run)) place { return place{declare: declare, refusal: text} }
+func converts(seen int, declare func(*saleRun)) place { return place{declare: declare, seen: seen} }
+func refuses(text string, declare func(*saleRun)) place {
+	return place{declare: declare, refusal: text}
+}
 
-type record interface {
+type saleVersion interface {
 	comparable
 	connector.Split
 }
 
 // places lists every place that stores a type of the user.
-func places[T record]() map[string]place {
+func places[T saleVersion]() map[string]place {
 	all := aggregatePlaces[T]()
 	maps.Copy(all, operatorPlaces[T]())
 	maps.Copy(all, statePlaces[T]())
@@ -61,7 +63,7 @@ func TestChangedFields(t *testing.T) {
 		for change, changed := range changes {
 			t.Run(name+"/"+change, func(t *testing.T) {
 				t.Parallel()
-				r := &run{t: t, restored: true}
+				r := &saleRun{t: t, restored: true}
 				err := r.finish(old.store(t), changed[name].declare)
 				if (err == nil) != (old.refusal == "") || err != nil && !strings.Contains(err.Error(), old.refusal) {
 					t.Fatalf("got the error %v, want %q", err, old.refusal)
@@ -86,9 +88,9 @@ func TestRenamedField(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := old.store(t)
-			expect.Error(t, (&run{t: t, restored: true}).finish(o, untagged[name].declare), "Tax is dropped", `avro:"Duty,alias=Tax"`)
+			expect.Error(t, (&saleRun{t: t, restored: true}).finish(o, untagged[name].declare), "Tax is dropped", `avro:"Duty,alias=Tax"`)
 
-			r := &run{t: t, restored: true}
+			r := &saleRun{t: t, restored: true}
 			expect.NoError(t, r.finish(o, tagged[name].declare))
 			if r.seen != old.seen || droppedTax.Match(r.log.Bytes()) {
 				t.Errorf("with the tag, the job showed the stored record %d times, want %d:\n%s", r.seen, old.seen, &r.log)
@@ -97,7 +99,7 @@ func TestRenamedField(t *testing.T) {
 			if _, isConnector := connectorPlaces[original]()[name]; isConnector {
 				return
 			}
-			r = &run{t: t, restored: true}
+			r = &saleRun{t: t, restored: true}
 			o.AllowNonRestoredState = true
 			expect.NoError(t, r.finish(o, unrelated[name].declare))
 			if r.seen != old.seen || !droppedTax.Match(r.log.Bytes()) {
@@ -111,10 +113,10 @@ func TestReplacedFieldInAWriteAheadLogIsMigrated(t *testing.T) {
 	o := places[original]()["write-ahead log"].store(t)
 	migrating, err := codec.Migrate(nil, nil, func(old original) (replaced, error) { return replaced{Cents: old.Cents, Refunds: old.Refunds}, nil })
 	expect.NoError(t, err)
-	r := &run{t: t, restored: true}
-	expect.NoError(t, r.finish(o, func(r *run) {
-		stream.To(stream.Map(r.in, sale[replaced]), "op", writeahead.Idempotent(migrating, func(ctx context.Context, b *writeahead.Batch[replaced]) error {
-			return b.Records(ctx, func(v replaced, _ int64) error { return commit(r, v) })
+	r := &saleRun{t: t, restored: true}
+	expect.NoError(t, r.finish(o, func(r *saleRun) {
+		stream.To(stream.Map(r.in, numberedSale[replaced]), "op", writeahead.Idempotent(migrating, func(ctx context.Context, b *writeahead.Batch[replaced]) error {
+			return b.Records(ctx, func(v replaced, _ int64) error { return commitSales(r, v) })
 		}))
 	}))
 	if r.seen != 1 {
@@ -125,54 +127,56 @@ func TestReplacedFieldInAWriteAheadLogIsMigrated(t *testing.T) {
 // store runs the job and returns the options that resume it.
 func (p place) store(t *testing.T) local.Options {
 	if !p.uncommitted {
-		return local.Options{RestorePath: stop(t, "", p.declare)}
+		return local.Options{RestorePath: stopBetweenSales(t, "", p.declare)}
 	}
 	o := local.Options{Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour}}
-	if err := (&run{t: t}).finish(o, p.declare); !errors.Is(err, errCommit) {
+	if err := (&saleRun{t: t}).finish(o, p.declare); !errors.Is(err, errCommit) {
 		t.Fatalf("got %v, want %v", err, errCommit)
 	}
 	return o
 }
 
-type wrapper[T any] struct{ agg.Aggregator[T, []byte, T] }
+type aggregatorWrapper[T any] struct{ agg.Aggregator[T, []byte, T] }
 
-func aggregatePlaces[T record]() map[string]place {
+func aggregatePlaces[T saleVersion]() map[string]place {
 	one, all := func(v T) []T { return []T{v} }, slices.Clone[[]T]
-	encoded := agg.ReduceEncoded(first[T], codecOf[T]())
+	encoded := agg.ReduceEncoded(keepFirst[T], codecOf[T]())
 	return map[string]place{
-		"agg.Reduce":              converts(3, aggregates(agg.Reduce(first[T]), one)),
-		"agg.ReduceOf":            converts(3, aggregates(agg.ReduceOf(func(v T) T { return v }, first[T]), one)),
+		"agg.Reduce":              converts(3, aggregates(agg.Reduce(keepFirst[T]), one)),
+		"agg.ReduceOf":            converts(3, aggregates(agg.ReduceOf(func(v T) T { return v }, keepFirst[T]), one)),
 		"agg.ReduceEncoded":       converts(3, aggregates(encoded, one)),
-		"wrapped aggregator":      converts(3, aggregates[T, []byte](wrapper[T]{encoded}, one)),
-		"agg.TopN":                converts(3, aggregates(agg.TopN(2, score[T], codecOf[T]()), all)),
-		"agg.Pair and agg.Fields": converts(9, nested[T]()),
-		"agg.Top":                 converts(3, aggregates(agg.Top(2, score[T]), all)),
+		"wrapped aggregator":      converts(3, aggregates[T, []byte](aggregatorWrapper[T]{encoded}, one)),
+		"agg.TopN":                converts(3, aggregates(agg.TopN(2, equalScore[T], codecOf[T]()), all)),
+		"agg.Pair and agg.Fields": converts(9, nestedAggregates[T]()),
+		"agg.Top":                 converts(3, aggregates(agg.Top(2, equalScore[T]), all)),
 		"agg.TopFunc":             converts(3, aggregates(agg.TopFunc(2, func(_, _ T) int { return 0 }), all)),
 		"agg.Reduce in agg.Fields": converts(3, aggregates(
-			agg.Fields(agg.Into(func(r *[1]T) *T { return &r[0] }, agg.Reduce(first[T]))), func(r [1]T) []T { return r[:] })),
+			agg.Fields(agg.Into(func(r *[1]T) *T { return &r[0] }, agg.Reduce(keepFirst[T]))), func(r [1]T) []T { return r[:] })),
 	}
 }
 
-func operatorPlaces[T record]() map[string]place {
+func operatorPlaces[T saleVersion]() map[string]place {
 	hourly := window.Tumbling(time.Hour)
 	type inputs = stream.Connected[stream.Keyed[int, T], stream.Keyed[int, T]]
 	// The second input of a join has only the stored record.
-	join := func(left func(int64) bool, add func(inputs, func(a, b T) int) stream.Stream[int]) func(*run) {
-		return func(r *run) {
-			only := func(keep func(int64) bool) stream.Keyed[int, T] { return keyed[T](&run{in: stream.Filter(r.in, keep)}) }
-			discard(add(stream.Connect(only(left), only(func(n int64) bool { return n == 1 })), func(a, b T) int { return see(r, a, b) }))
+	join := func(left func(int64) bool, add func(inputs, func(a, b T) int) stream.Stream[int]) func(*saleRun) {
+		return func(r *saleRun) {
+			only := func(keep func(int64) bool) stream.Keyed[int, T] {
+				return keyedSales[T](&saleRun{in: stream.Filter(r.in, keep)})
+			}
+			discardResults(add(stream.Connect(only(left), only(func(n int64) bool { return n == 1 })), func(a, b T) int { return see(r, a, b) }))
 		}
 	}
 	both, later := pattern.Any[int64], func(n int64) bool { return n == 0 }
 	return map[string]place{
-		"Reduce": converts(1, func(r *run) {
-			discard(stream.Map(stream.Reduce(keyed[T](r), "op", first[T]), func(v T) int { return see(r, v) }))
+		"Reduce": converts(1, func(r *saleRun) {
+			discardResults(stream.Map(stream.Reduce(keyedSales[T](r), "op", keepFirst[T]), func(v T) int { return see(r, v) }))
 		}),
-		"RunningTop": converts(1, func(r *run) {
-			discard(stream.RunningTop(keyed[T](r), "op", 2, score[T], func(_ int, top []T) int { return see(r, top...) }))
+		"RunningTop": converts(1, func(r *saleRun) {
+			discardResults(stream.RunningTop(keyedSales[T](r), "op", 2, equalScore[T], func(_ int, top []T) int { return see(r, top...) }))
 		}),
-		"Apply": converts(1, func(r *run) {
-			discard(stream.Apply(keyed[T](r), "op", hourly, func(_ int, _ window.Span, all []T, emit func(int)) error {
+		"Apply": converts(1, func(r *saleRun) {
+			discardResults(stream.Apply(keyedSales[T](r), "op", hourly, func(_ int, _ window.Span, all []T, emit func(int)) error {
 				emit(see(r, all...))
 				return nil
 			}))
@@ -185,20 +189,22 @@ func operatorPlaces[T record]() map[string]place {
 			return stream.TemporalJoin(c, "op", time.Hour, f)
 		})),
 		"LatestJoin": converts(1, join(later, func(c inputs, f func(a, b T) int) stream.Stream[int] { return stream.LatestJoin(c, "op", time.Hour, f) })),
-		"Match": converts(1, func(r *run) {
+		"Match": converts(1, func(r *saleRun) {
 			p := pattern.Begin("a", pattern.Any[T]).Next("b", pattern.Any[T]).Within(time.Hour)
-			discard(stream.Match(keyed[T](r), "op", p, func(_ int, m pattern.Match[T]) int { return see(r, m.First("a")) }))
+			discardResults(stream.Match(keyedSales[T](r), "op", p, func(_ int, m pattern.Match[T]) int { return see(r, m.First("a")) }))
 		}),
-		"AsyncMap":      converts(1, func(r *run) { discard(stream.AsyncMap(stream.Map(r.in, sale[T]), "op", call[T](r))) }),
-		"KeyedAsyncMap": converts(1, func(r *run) { discard(stream.KeyedAsyncMap(keyed[T](r), "op", call[T](r))) }),
-		"stream key": refuses("keys", func(r *run) {
-			discard(stream.Map(stream.Reduce(stream.KeyBy(r.in, sale[T]), "op", first[int64]), func(int64) int { return 0 }))
+		"AsyncMap": converts(1, func(r *saleRun) {
+			discardResults(stream.AsyncMap(stream.Map(r.in, numberedSale[T]), "op", saleCall[T](r)))
+		}),
+		"KeyedAsyncMap": converts(1, func(r *saleRun) { discardResults(stream.KeyedAsyncMap(keyedSales[T](r), "op", saleCall[T](r))) }),
+		"stream key": refuses("keys", func(r *saleRun) {
+			discardResults(stream.Map(stream.Reduce(stream.KeyBy(r.in, numberedSale[T]), "op", keepFirst[int64]), func(int64) int { return 0 }))
 		}),
 	}
 }
 
-// call returns an asynchronous function that is in flight at the snapshot.
-func call[T record](r *run) func(context.Context, T) (int, error) {
+// saleCall returns an asynchronous function that is in flight at the snapshot.
+func saleCall[T saleVersion](r *saleRun) func(context.Context, T) (int, error) {
 	return func(ctx context.Context, v T) (int, error) {
 		if !r.restored {
 			<-ctx.Done()
@@ -207,31 +213,31 @@ func call[T record](r *run) func(context.Context, T) (int, error) {
 	}
 }
 
-// function calls keyed for each record, and broadcast for its broadcast copy.
-type function struct{ keyed, broadcast func() error }
+// stateAccess calls keyed for each record, and broadcast for its broadcast copy.
+type stateAccess struct{ keyed, broadcast func() error }
 
-func (f function) Process(*stream.Ctx[int, int], int64) error          { return f.keyed() }
-func (f function) ProcessBroadcast(*stream.Ctx[int, int], int64) error { return f.broadcast() }
+func (f stateAccess) Process(*stream.Ctx[int, int], int64) error          { return f.keyed() }
+func (f stateAccess) ProcessBroadcast(*stream.Ctx[int, int], int64) error { return f.broadcast() }
 
-// process runs a function that shows its state and then stores the record.
-func process(broadcast bool, declare func(*run, *state.Registry) func() error) func(*run) {
-	return func(r *run) {
+// withState runs a function that shows its state and then stores the record.
+func withState(broadcast bool, declare func(*saleRun, *state.Registry) func() error) func(*saleRun) {
+	return func(r *saleRun) {
 		in := stream.Connect(stream.KeyBy(r.in, func(int64) int { return 0 }), stream.Broadcast(r.in))
-		discard(stream.KeyedBroadcastProcess(in, "op", func(reg *state.Registry) function {
+		discardResults(stream.KeyedBroadcastProcess(in, "op", func(reg *state.Registry) stateAccess {
 			use, ignore := declare(r, reg), func() error { return nil }
 			if broadcast {
-				return function{ignore, use}
+				return stateAccess{ignore, use}
 			}
-			return function{use, ignore}
+			return stateAccess{use, ignore}
 		}))
 	}
 }
 
-func statePlaces[T record]() map[string]place {
-	v := sale[T](1)
+func statePlaces[T saleVersion]() map[string]place {
+	v := numberedSale[T](1)
 	return map[string]place{
-		"value, reducing, list and map state": converts(4, process(false, func(r *run, reg *state.Registry) func() error {
-			value, reducing := state.ValueIn[T](reg, "value"), state.ReducingIn(reg, "reducing", first[T])
+		"value, reducing, list and map state": converts(4, withState(false, func(r *saleRun, reg *state.Registry) func() error {
+			value, reducing := state.ValueIn[T](reg, "value"), state.ReducingIn(reg, "reducing", keepFirst[T])
 			list, m := state.ListIn[T](reg, "list", state.Codec(codecOf[T]())), state.MapIn[int, T](reg, "map")
 			return func() error {
 				a, errA := value.Get()
@@ -240,7 +246,7 @@ func statePlaces[T record]() map[string]place {
 				return errors.Join(errA, errB, value.Set(v), reducing.Add(v), list.Add(v), m.Put(0, v))
 			}
 		})),
-		"operator, union and broadcast state": converts(3, process(true, func(r *run, reg *state.Registry) func() error {
+		"operator, union and broadcast state": converts(3, withState(true, func(r *saleRun, reg *state.Registry) func() error {
 			list := state.OperatorListIn[T](reg, "list")
 			union := state.UnionListIn[T](reg, "union")
 			m := state.BroadcastIn[int, T](reg, "map")
@@ -252,32 +258,32 @@ func statePlaces[T record]() map[string]place {
 				return errors.Join(err, m.Put(0, v))
 			}
 		})),
-		"map key": refuses("keys", process(false, func(_ *run, reg *state.Registry) func() error {
+		"map key": refuses("keys", withState(false, func(_ *saleRun, reg *state.Registry) func() error {
 			m := state.MapIn[T, int](reg, "map")
 			return func() error { return m.Put(v, 0) }
 		})),
-		"broadcast key": refuses("keys", process(true, func(_ *run, reg *state.Registry) func() error {
+		"broadcast key": refuses("keys", withState(true, func(_ *saleRun, reg *state.Registry) func() error {
 			m := state.BroadcastIn[T, int](reg, "map")
 			return func() error { return m.Put(v, 0) }
 		})),
 	}
 }
 
-func connectorPlaces[T record]() map[string]place {
+func connectorPlaces[T saleVersion]() map[string]place {
 	return map[string]place{
-		"splits":        refuses("type of its splits has changed", func(r *run) { discard(stream.From(r.job, "op", newSource[T, original](r))) }),
-		"enumerator":    refuses("type of its enumerator's state has changed", func(r *run) { discard(stream.From(r.job, "op", newSource[original, T](r))) }),
-		"hybrid source": converts(2, chained[T]),
-		"write-ahead log": {seen: 1, uncommitted: true, declare: func(r *run) {
-			stream.To(stream.Map(r.in, sale[T]), "op", writeahead.Idempotent(codecOf[T](), func(ctx context.Context, b *writeahead.Batch[T]) error {
-				return b.Records(ctx, func(v T, _ int64) error { return commit(r, v) })
+		"splits":        refuses("type of its splits has changed", func(r *saleRun) { discardResults(stream.From(r.job, "op", newSaleSource[T, original](r))) }),
+		"enumerator":    refuses("type of its enumerator's state has changed", func(r *saleRun) { discardResults(stream.From(r.job, "op", newSaleSource[original, T](r))) }),
+		"hybrid source": converts(2, inHybridSource[T]),
+		"write-ahead log": {seen: 1, uncommitted: true, declare: func(r *saleRun) {
+			stream.To(stream.Map(r.in, numberedSale[T]), "op", writeahead.Idempotent(codecOf[T](), func(ctx context.Context, b *writeahead.Batch[T]) error {
+				return b.Records(ctx, func(v T, _ int64) error { return commitSales(r, v) })
 			}))
 		}},
-		"committables": {refusal: "type of its committables has changed", uncommitted: true, declare: func(r *run) {
-			stream.To(r.in, "op", sink[T]{r: r})
+		"committables": {refusal: "type of its committables has changed", uncommitted: true, declare: func(r *saleRun) {
+			stream.To(r.in, "op", saleSink[T]{r: r})
 		}},
-		"function sink": {seen: 1, uncommitted: true, declare: func(r *run) {
-			stream.To(stream.Map(r.in, sale[T]), "op", funcsink.WriteAhead(codecOf[T](), func(_ context.Context, all []T) error { return commit(r, all...) }))
+		"function sink": {seen: 1, uncommitted: true, declare: func(r *saleRun) {
+			stream.To(stream.Map(r.in, numberedSale[T]), "op", funcsink.WriteAhead(codecOf[T](), func(_ context.Context, all []T) error { return commitSales(r, all...) }))
 		}},
 	}
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package changes
+package stored
 
 import (
 	"github.com/weirstream/weir/agg"
@@ -10,13 +10,13 @@ import (
 )
 
 // resultChanges has the changes to the way in which windows emit their results.
-func resultChanges() map[string][]change {
+func resultChanges() map[string][]jobChange {
 	early, late := stream.Trigger(window.EarlyEventTime(10*ms)), stream.AllowedLateness(100*ms)
 	skipping := counts(tumbling, early, stream.SkipUnchanged())
 	empties := counts(tumbling, stream.EmitEmptyWindows(100*ms))
 	latest := counts(tumbling, stream.LatestBy(event.value))
 	retracting := counts(tumbling, late, stream.Retract(func(result string) string { return "-" + result }))
-	return map[string][]change{
+	return map[string][]jobChange{
 		"`Aggregate`, `Apply` or `ApplySeq` becomes `ProcessWindow`": {
 			{counts(tumbling), countsWithContext, "a1 | a2 w99", "2@99", ""},
 		},
