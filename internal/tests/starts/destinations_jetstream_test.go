@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"testing"
@@ -19,7 +19,7 @@ func TestRealJetStream(t *testing.T) {
 	t.Parallel()
 	for _, subjects := range []string{"s.>", "s.*"} {
 		t.Run(subjects, func(t *testing.T) {
-			runCases(t, streamCases, inProcessBroker, func(f *fixture) {
+			runDestinationCases(t, streamCases, inProcessBroker, func(f *destinationJob) {
 				url := natstest.Start(f.T).URL()
 				client := natstest.Connect(f.T, url)
 				client.Create(natsjs.StreamConfig{Name: "S", Subjects: []string{subjects}, AllowAtomicPublish: true})

@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"time"
@@ -12,10 +12,10 @@ import (
 const unknownOutput = "that its directory does not know"
 
 // streamCases hold for each exactly-once sink.
-var streamCases = map[string]func(*fixture){
+var streamCases = map[string]func(*destinationJob){
 	"missing directory":                 missingDirectoryRepeatsNoOutput,
-	"backup at another path":            func(f *fixture) { outdatedDirectoryRepeatsNoOutput(f, false) },
-	"backup at the same path":           func(f *fixture) { outdatedDirectoryRepeatsNoOutput(f, true) },
+	"backup at another path":            func(f *destinationJob) { outdatedDirectoryRepeatsNoOutput(f, false) },
+	"backup at the same path":           func(f *destinationJob) { outdatedDirectoryRepeatsNoOutput(f, true) },
 	"directory from before a move":      directoryFromBeforeAMove,
 	"savepoint and a missing directory": savepointAndMissingDirectory,
 	"other writers":                     otherWritersRefuseNoStart,
@@ -23,7 +23,7 @@ var streamCases = map[string]func(*fixture){
 }
 
 // engineCases do not depend on the sink.
-var engineCases = map[string]func(*fixture){
+var engineCases = map[string]func(*destinationJob){
 	"standby":                       remediesWorkWithStandby,
 	"replacement":                   replacementNeedsNoFresh,
 	"crash after a savepoint":       outputOfASavepointIsKnown,
@@ -32,7 +32,7 @@ var engineCases = map[string]func(*fixture){
 	"dry run and missing directory": dryRunIsNotRefused,
 }
 
-func missingDirectoryRepeatsNoOutput(f *fixture) {
+func missingDirectoryRepeatsNoOutput(f *destinationJob) {
 	dir, missing := f.TempDir(), f.TempDir()
 	f.put(f.in, "a")
 	f.run(dir, has("a"))
@@ -50,7 +50,7 @@ func missingDirectoryRepeatsNoOutput(f *fixture) {
 }
 
 // outdatedBackup returns a directory and a backup that lacks the output "b".
-func outdatedBackup(f *fixture) (dir, backup string) {
+func outdatedBackup(f *destinationJob) (dir, backup string) {
 	dir = f.TempDir()
 	f.put(f.in, "a")
 	f.run(dir, has("a"))
@@ -60,7 +60,7 @@ func outdatedBackup(f *fixture) (dir, backup string) {
 	return dir, backup
 }
 
-func outdatedDirectoryRepeatsNoOutput(f *fixture, samePath bool) {
+func outdatedDirectoryRepeatsNoOutput(f *destinationJob, samePath bool) {
 	dir, backup := outdatedBackup(f)
 	if samePath {
 		f.putBack(dir, backup)
@@ -75,7 +75,7 @@ func outdatedDirectoryRepeatsNoOutput(f *fixture, samePath bool) {
 }
 
 // The job has moved on in a lineage that the old directory has never seen.
-func directoryFromBeforeAMove(f *fixture) {
+func directoryFromBeforeAMove(f *destinationJob) {
 	old := f.TempDir()
 	f.put(f.in, "a")
 	f.run(old, has("a"))
@@ -85,7 +85,7 @@ func directoryFromBeforeAMove(f *fixture) {
 }
 
 // The deployment still has the -s with which the job has moved, and then lacks its volume.
-func savepointAndMissingDirectory(f *fixture) {
+func savepointAndMissingDirectory(f *destinationJob) {
 	f.put(f.in, "a")
 	savepoint, err := f.await(f.start(f.TempDir()), "a").StopWithSavepoint(f.Context(), f.TempDir())
 	f.must(err)
@@ -97,7 +97,7 @@ func savepointAndMissingDirectory(f *fixture) {
 	f.run(missing, has("a", "b", "b"), f.advised(refusal)...)
 }
 
-func otherWritersRefuseNoStart(f *fixture) {
+func otherWritersRefuseNoStart(f *destinationJob) {
 	dir, name := f.TempDir(), f.name
 	f.put(f.in, "a")
 	f.run(dir, has("a"))
@@ -108,7 +108,7 @@ func otherWritersRefuseNoStart(f *fixture) {
 	f.run(dir, has("a", "a", "b"))
 }
 
-func backfillsHaveTheirOwnDirectories(f *fixture) {
+func backfillsHaveTheirOwnDirectories(f *destinationJob) {
 	live := f.TempDir()
 	f.put(f.in, "a")
 	f.bounded = true
@@ -124,7 +124,7 @@ func backfillsHaveTheirOwnDirectories(f *fixture) {
 }
 
 // The flags stay in the deployment, so the next start has them too.
-func remediesWorkWithStandby(f *fixture) {
+func remediesWorkWithStandby(f *destinationJob) {
 	_, backup := outdatedBackup(f)
 	standby := runner.WithStandby()
 	rewind := append(f.advised(f.refusal(backup, unknownOutput, standby)), standby)
@@ -137,24 +137,18 @@ func remediesWorkWithStandby(f *fixture) {
 	f.run(missing, has("a", "a", "b", "b", "b"), fresh...)
 }
 
-func replacementNeedsNoFresh(f *fixture) {
+func replacementNeedsNoFresh(f *destinationJob) {
 	f.put(f.in, "a")
 	f.run(f.TempDir(), has("a"))
 	tomorrow := time.Now().Add(24 * time.Hour).Format(time.RFC3339)
 	f.run(f.TempDir(), has("a"), runner.WithOption("execution.publish-from", tomorrow))
 }
 
-// rarely sets a pause with which the first periodic checkpoint comes after a whole interval.
-var rarely = []runner.Option{
-	runner.WithOption("execution.checkpointing.interval", "1 h"),
-	runner.WithOption("execution.checkpointing.min-pause", "1 h"),
-}
-
 // A savepoint commits output, although it is stored outside the job's directory.
-func outputOfASavepointIsKnown(f *fixture) {
+func outputOfASavepointIsKnown(f *destinationJob) {
 	dir := f.TempDir()
 	f.put(f.in, "a")
-	h := f.start(dir, rarely...)
+	h := f.start(dir, rarely()...)
 	f.must(h.WaitRunning(f.Context()))
 	jobtest.Await(f.T, "a savepoint has committed the record", func() bool {
 		_, err := h.Savepoint(f.Context(), f.TempDir())
@@ -168,17 +162,17 @@ func outputOfASavepointIsKnown(f *fixture) {
 }
 
 // The job crashes before the first checkpoint after the rewind, so only the ledger knows that the output is accepted.
-func acceptedOutputRefusesNoLaterStart(f *fixture) {
+func acceptedOutputRefusesNoLaterStart(f *destinationJob) {
 	dir, backup := outdatedBackup(f)
 	f.putBack(dir, backup)
-	h := f.start(dir, append(f.advised(f.refusal(dir, unknownOutput)), rarely...)...)
+	h := f.start(dir, append(f.advised(f.refusal(dir, unknownOutput)), rarely()...)...)
 	f.must(h.WaitRunning(f.Context()))
 	h.Cancel()
 	<-h.Done()
 	f.run(dir, has("a", "b", "b"))
 }
 
-func backupFromBeforeFresh(f *fixture) {
+func backupFromBeforeFresh(f *destinationJob) {
 	dir := f.TempDir()
 	f.put(f.in, "a")
 	f.run(dir, has("a"))
@@ -189,7 +183,7 @@ func backupFromBeforeFresh(f *fixture) {
 	f.refusal(dir, unknownOutput)
 }
 
-func dryRunIsNotRefused(f *fixture) {
+func dryRunIsNotRefused(f *destinationJob) {
 	f.put(f.in, "a")
 	f.run(f.TempDir(), has("a"))
 	f.run(f.TempDir(), has("a"), runner.WithFresh(), runner.WithOption("execution.dry-run.dir", f.TempDir()))

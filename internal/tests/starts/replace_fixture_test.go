@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"bytes"
@@ -27,18 +27,20 @@ import (
 // A record of these tests is a minute of 2026-03-01, which is also its event time.
 func at(minute int) time.Time { return time.Date(2026, 3, 1, 0, minute, 0, 0, time.UTC) }
 
-func text(minute int) string { return at(minute).Format(time.RFC3339) }
+func minuteText(minute int) string { return at(minute).Format(time.RFC3339) }
 
-func startAt(minute int) runner.Option { return runner.WithOption("execution.start-at", text(minute)) }
-
-func publishFrom(minute int) runner.Option {
-	return runner.WithOption("execution.publish-from", text(minute))
+func startAt(minute int) runner.Option {
+	return runner.WithOption("execution.start-at", minuteText(minute))
 }
 
-// logic turns the input of a job into its results.
-type logic func(stream.Stream[int]) stream.Stream[string]
+func publishFrom(minute int) runner.Option {
+	return runner.WithOption("execution.publish-from", minuteText(minute))
+}
 
-func aggregate(w window.Assigner, a agg.Aggregator[int, int64, int64], opts ...stream.Option) logic {
+// minuteLogic turns the input of a job into its results.
+type minuteLogic func(stream.Stream[int]) stream.Stream[string]
+
+func aggregateMinutes(w window.Assigner, a agg.Aggregator[int, int64, int64], opts ...stream.Option) minuteLogic {
 	return func(in stream.Stream[int]) stream.Stream[string] {
 		return stream.Aggregate(stream.KeyBy(in, func(int) int { return 0 }), "windows", w, a, func(_ int, w window.Span, n int64) string {
 			return fmt.Sprintf("%s=%d", time.UnixMilli(w.Start).UTC().Format("15:04"), n)
@@ -46,11 +48,11 @@ func aggregate(w window.Assigner, a agg.Aggregator[int, int64, int64], opts ...s
 	}
 }
 
-func hourly(opts ...stream.Option) logic {
-	return aggregate(window.Tumbling(time.Hour), agg.Count[int](), opts...)
+func hourly(opts ...stream.Option) minuteLogic {
+	return aggregateMinutes(window.Tumbling(time.Hour), agg.Count[int](), opts...)
 }
 
-func passOn(in stream.Stream[int]) stream.Stream[string] { return stream.Map(in, text) }
+func passOn(in stream.Stream[int]) stream.Stream[string] { return stream.Map(in, minuteText) }
 
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
@@ -71,25 +73,25 @@ func wantResults(t *testing.T, got []string, want ...string) {
 	}
 }
 
-// output collects a log. It is safe for concurrent use.
-type output struct {
+// jobLog collects a log. It is safe for concurrent use.
+type jobLog struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (o *output) Write(p []byte) (int, error) {
+func (o *jobLog) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.text.Write(p)
 }
 
-func (o *output) String() string {
+func (o *jobLog) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.text.String()
 }
 
-func (o *output) want(t *testing.T, parts ...string) {
+func (o *jobLog) want(t *testing.T, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(o.String(), part) {
@@ -98,12 +100,12 @@ func (o *output) want(t *testing.T, parts ...string) {
 	}
 }
 
-// start runs a job that takes checkpoints only on request.
-func start(t *testing.T, build func(*stream.Job), dir string, log *output, opts ...runner.Option) *runner.Handle {
+// startWithRequestedCheckpoints runs a job that takes checkpoints only on request.
+func startWithRequestedCheckpoints(t *testing.T, build func(*stream.Job), dir string, log *jobLog, opts ...runner.Option) *runner.Handle {
 	t.Helper()
 	h, err := runner.Start(t.Context(), "job", build, append([]runner.Option{
 		runner.WithParallelism(2), runner.WithLogger(slog.New(slog.NewTextHandler(log, nil))), runner.WithOption("restart-strategy.type", "none"),
-		runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("execution.checkpointing.interval", "5 min"),
+		checkpointsIn(dir), runner.WithOption("execution.checkpointing.interval", "5 min"),
 		runner.WithOption("execution.checkpointing.min-pause", "5 min"),
 	}, opts...)...)
 	expect.NoError(t, err)
@@ -111,25 +113,25 @@ func start(t *testing.T, build func(*stream.Job), dir string, log *output, opts 
 	return h
 }
 
-// fixture is a job with its input and output in memory.
-type fixture struct {
+// minuteJob is a job with its input and output in memory.
+type minuteJob struct {
 	t     *testing.T
-	logic logic
+	logic minuteLogic
 	dir   string
 	in    *streamtest.Source[int]
 	out   *collect.Sink[string]
-	log   output
+	log   jobLog
 }
 
-func newFixture(t *testing.T, l logic, minutes ...int) *fixture {
-	f := &fixture{t: t, logic: l, dir: t.TempDir(), in: streamtest.NewSource[int](t), out: collect.NewExactlyOnce[string]()}
+func newMinuteJob(t *testing.T, l minuteLogic, minutes ...int) *minuteJob {
+	f := &minuteJob{t: t, logic: l, dir: t.TempDir(), in: streamtest.NewSource[int](t), out: collect.NewExactlyOnce[string]()}
 	f.in.Push(minutes...)
 	return f
 }
 
-func (f *fixture) build(j *stream.Job) { f.withIDs("in", "out")(j) }
+func (f *minuteJob) build(j *stream.Job) { f.withIDs("in", "out")(j) }
 
-func (f *fixture) withIDs(source, sink string) func(*stream.Job) {
+func (f *minuteJob) withIDs(source, sink string) func(*stream.Job) {
 	return func(j *stream.Job) {
 		stream.To(f.logic(f.in.Stream(j, source, watermark.Bounded(disorder, at).MaxAhead(century))), sink, f.out)
 	}
@@ -138,28 +140,28 @@ func (f *fixture) withIDs(source, sink string) func(*stream.Job) {
 const disorder = 5 * time.Minute
 
 // start must run in a synctest bubble. It returns when the job has processed its input.
-func (f *fixture) start(opts ...runner.Option) *runner.Handle {
+func (f *minuteJob) start(opts ...runner.Option) *runner.Handle {
 	f.t.Helper()
-	h := start(f.t, f.build, f.dir, &f.log, opts...)
+	h := startWithRequestedCheckpoints(f.t, f.build, f.dir, &f.log, opts...)
 	backoff.Sleep(f.t.Context(), time.Second)
 	return h
 }
 
 // push adds input, and advances the bubble's clock so that the job processes the input.
-func (f *fixture) push(minutes ...int) {
+func (f *minuteJob) push(minutes ...int) {
 	f.in.Push(minutes...)
 	backoff.Sleep(f.t.Context(), time.Second)
 }
 
 // run starts and stops the job, and returns the report of the stop.
-func (f *fixture) run(opts ...runner.Option) (time.Time, error) {
+func (f *minuteJob) run(opts ...runner.Option) (time.Time, error) {
 	f.t.Helper()
 	h := f.start(opts...)
 	expect.NoError(f.t, h.Stop(f.t.Context()))
 	return h.PublishedUntil()
 }
 
-func (f *fixture) wantHandover(minute int, opts ...runner.Option) {
+func (f *minuteJob) wantHandover(minute int, opts ...runner.Option) {
 	f.t.Helper()
 	if until, err := f.run(opts...); err != nil || !until.Equal(at(minute)) {
 		f.t.Errorf("the stop reports %v, %v; want %v", until, err, at(minute))

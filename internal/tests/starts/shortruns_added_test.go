@@ -1,6 +1,6 @@
 //go:build long
 
-package shortruns
+package starts
 
 import (
 	"fmt"
@@ -10,29 +10,29 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// An edit changes the states of a function between two runs.
-type edit struct {
+// A stateEdit changes the states of a function between two runs.
+type stateEdit struct {
 	change func(states []string) []string
 	// rewrites is true if the files of lsm cannot be kept once collections have spilled.
 	rewrites    bool
 	parallelism int
 }
 
-func first(names ...string) edit {
-	return edit{change: func(states []string) []string { return slices.Concat(names, states) }}
+func addFirst(names ...string) stateEdit {
+	return stateEdit{change: func(states []string) []string { return slices.Concat(names, states) }}
 }
 
-func middle(names ...string) edit {
-	return edit{change: func(states []string) []string { return slices.Insert(states, len(states)/2, names...) }}
+func addInTheMiddle(names ...string) stateEdit {
+	return stateEdit{change: func(states []string) []string { return slices.Insert(states, len(states)/2, names...) }}
 }
 
-func last(names ...string) edit {
-	return edit{change: func(states []string) []string { return append(states, names...) }}
+func addLast(names ...string) stateEdit {
+	return stateEdit{change: func(states []string) []string { return append(states, names...) }}
 }
 
-// upTo reverses the states, and adds further ones until there are n.
-func upTo(n int) edit {
-	return edit{change: func(states []string) []string {
+// addUpTo reverses the states, and adds further ones until there are n.
+func addUpTo(n int) stateEdit {
+	return stateEdit{change: func(states []string) []string {
 		slices.Reverse(states)
 		for len(states) < n {
 			states = append(states, fmt.Sprint("reducing-", len(states)))
@@ -45,19 +45,19 @@ func upTo(n int) edit {
 // the heads of spilled collections.
 func TestAddedStatesRewriteNoKeys(t *testing.T) {
 	const keys, size = 600, 200
-	full := upTo(30)
+	full := addUpTo(30)
 	full.rewrites = true
-	wider, narrower := last("value-wider"), first("value-narrower")
+	wider, narrower := addLast("value-wider"), addFirst("value-narrower")
 	wider.parallelism, narrower.parallelism = 3, 2
-	for name, edits := range map[string][]edit{
-		"kinds":     {first("value", "timers"), first("value-ttl"), last("list"), middle("map-ttl"), first("aggregating")},
-		"timers":    {first("map", "list-ttl"), first("timers"), first("list"), upTo(0)},
-		"bits":      {first("list", "timers"), upTo(6), upTo(7), upTo(8), upTo(15), upTo(29), full},
-		"rescaling": {first("map-ttl", "timers"), first("list"), wider, middle("map"), narrower},
+	for name, edits := range map[string][]stateEdit{
+		"kinds":     {addFirst("value", "timers"), addFirst("value-ttl"), addLast("list"), addInTheMiddle("map-ttl"), addFirst("aggregating")},
+		"timers":    {addFirst("map", "list-ttl"), addFirst("timers"), addFirst("list"), addUpTo(0)},
+		"bits":      {addFirst("list", "timers"), addUpTo(6), addUpTo(7), addUpTo(8), addUpTo(15), addUpTo(29), full},
+		"rescaling": {addFirst("map-ttl", "timers"), addFirst("list"), wider, addInTheMiddle("map"), narrower},
 	} {
-		edits = append(edits, last()) // This run reads all keys.
+		edits = append(edits, addLast()) // This run reads all keys.
 		var states [][]string
-		var input [][]rec
+		var input [][]runRecord
 		var declared []string
 		for run, e := range edits {
 			declared = e.change(slices.Clone(declared))
@@ -65,14 +65,14 @@ func TestAddedStatesRewriteNoKeys(t *testing.T) {
 			if run == 0 || run == len(edits)-1 {
 				n = keys
 			}
-			states, input = append(states, declared), append(input, records(int64(run), 0, n, size))
+			states, input = append(states, declared), append(input, runRecords(int64(run), 0, n, size))
 		}
 		used := func(run int64) []string { return states[run] }
 		for backend, memory := range map[string]int64{"heap": 0, "lsm": 1000, "lsm with spilled collections": 1} {
 			t.Run(name+" on "+backend, func(t *testing.T) {
 				t.Parallel()
-				s := newSeries(t, memory, input)
-				var before stored
+				s := newRunSeries(t, memory, input)
+				var before storedFiles
 				for run, e := range edits {
 					if e.parallelism > 0 {
 						s.options.Parallelism = e.parallelism
@@ -97,7 +97,7 @@ func TestAddedStatesRewriteNoKeys(t *testing.T) {
 
 // requireKeptRows fails unless a database continues an earlier one. A compaction may replace its tables at any time,
 // but only the manifest of a new database has the first number.
-func requireKeptRows(t *testing.T, before, now stored) {
+func requireKeptRows(t *testing.T, before, now storedFiles) {
 	t.Helper()
 	old, db := before.subtasks[0].Native, now.subtasks[0].Native
 	isNew := slices.ContainsFunc(db.Files, func(f snapshot.NativeFile) bool { return f.Local == "MANIFEST-000001" })

@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"slices"
@@ -20,7 +20,7 @@ func TestDirectoryWithoutAnIntervalLosesNothing(t *testing.T) {
 	c.start = kafka.Latest()
 	// The pause keeps the first periodic checkpoint away, so only the early checkpoint can store the position.
 	opts := []runner.Option{checkpointsIn(c.dir), runner.WithOption("execution.checkpointing.min-pause", "1 h")}
-	first := newCopier(t).start(from("in", c.source()), opts...)
+	first := newCopier(t).start(fromTopic("in", c.source()), opts...)
 	first.awaitReading(c)
 	await(t, "the early checkpoint", func() bool { return first.Status().Checkpoints > 0 })
 	first.Cancel()
@@ -28,7 +28,7 @@ func TestDirectoryWithoutAnIntervalLosesNothing(t *testing.T) {
 	first.wantLog("level=WARN", 0)
 
 	c.put(1)
-	second := newCopier(t).start(from("in", c.source()), opts...)
+	second := newCopier(t).start(fromTopic("in", c.source()), opts...)
 	c.put(109)
 	await(t, "the last record", second.ended.Load)
 	if got := second.stop(); !slices.Equal(got, []int{1, 109}) {

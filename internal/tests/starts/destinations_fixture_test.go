@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"crypto/rand"
@@ -24,8 +24,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// fixture is a job that copies a topic to a destination. A test may change the fields before each start.
-type fixture struct {
+// destinationJob is a job that copies a topic to a destination. A test may change the fields before each start.
+type destinationJob struct {
 	*testing.T
 	broker string
 	client *kgo.Client
@@ -48,34 +48,22 @@ func inProcessBroker(t *testing.T) string {
 	return cluster.ListenAddrs()[0]
 }
 
-// onBrokers runs a test on a broker in this process, and on that of WEIR_KAFKA.
-func onBrokers(t *testing.T, test func(t *testing.T, broker func(*testing.T) string)) {
-	t.Parallel()
-	t.Run("in-process", func(t *testing.T) { test(t, inProcessBroker) })
-	t.Run("real", func(t *testing.T) {
-		if os.Getenv("WEIR_KAFKA") == "" {
-			t.Skip("set WEIR_KAFKA=host:port to run on a real broker")
-		}
-		test(t, func(*testing.T) string { return os.Getenv("WEIR_KAFKA") })
-	})
-}
-
-func newFixture(t *testing.T, broker string) *fixture {
+func newDestinationJob(t *testing.T, broker string) *destinationJob {
 	// A broker learns of a new topic some time after the controller has created it.
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.MetadataMinAge(pollInterval), kgo.UnknownTopicRetries(1000))
 	expect.NoError(t, err)
 	t.Cleanup(client.Close)
-	f := &fixture{T: t, broker: broker, client: client, admin: kadm.NewClient(client), sink: "out", name: "job-" + rand.Text()[:8]}
+	f := &destinationJob{T: t, broker: broker, client: client, admin: kadm.NewClient(client), sink: "out", name: "job-" + rand.Text()[:8]}
 	f.in = f.newTopic("delete")
 	return f
 }
 
-func (f *fixture) must(err error) {
+func (f *destinationJob) must(err error) {
 	f.Helper()
 	expect.NoError(f.T, err)
 }
 
-func (f *fixture) newTopic(policy string) string {
+func (f *destinationJob) newTopic(policy string) string {
 	name := rand.Text()
 	_, err := f.admin.CreateTopic(f.Context(), 1, 1, map[string]*string{"cleanup.policy": &policy}, name)
 	f.must(err)
@@ -83,31 +71,31 @@ func (f *fixture) newTopic(policy string) string {
 }
 
 // put writes a record whose key is its value.
-func (f *fixture) put(topic, value string) {
+func (f *destinationJob) put(topic, value string) {
 	f.must(f.client.ProduceSync(f.Context(), &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}).FirstErr())
 }
 
-func (f *fixture) putTombstone(topic, key string) {
+func (f *destinationJob) putTombstone(topic, key string) {
 	f.must(f.client.ProduceSync(f.Context(), &kgo.Record{Topic: topic, Key: []byte(key)}).FirstErr())
 }
 
-func (f *fixture) sourceOptions() []kafka.SourceOption {
+func (f *destinationJob) sourceOptions() []kafka.SourceOption {
 	if f.bounded {
 		return []kafka.SourceOption{kafka.Until(kafka.Latest())}
 	}
 	return nil
 }
 
-func (f *fixture) source(j *stream.Job) stream.Stream[string] {
+func (f *destinationJob) source(j *stream.Job) stream.Stream[string] {
 	return stream.From(j, "in", kafka.Source(f.in, codec.String(), f.sourceOptions()...))
 }
 
-func (f *fixture) start(dir string, opts ...runner.Option) *runner.Handle {
+func (f *destinationJob) start(dir string, opts ...runner.Option) *runner.Handle {
 	f.Helper()
 	log := slog.New(slog.NewTextHandler(f.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	h, err := runner.Start(f.Context(), f.name, f.build, append([]runner.Option{
 		runner.WithParallelism(2), runner.WithLogger(log), runner.WithOption("kafka.bootstrap.servers", f.broker),
-		runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("execution.checkpointing.interval", "50 ms"),
+		checkpointsIn(dir), runner.WithOption("execution.checkpointing.interval", "50 ms"),
 	}, opts...)...)
 	f.must(err)
 	f.Cleanup(func() { <-h.Done() })
@@ -123,9 +111,9 @@ func hasEnded(h *runner.Handle) bool {
 	}
 }
 
-func (f *fixture) content() []string { return slices.Sorted(slices.Values(f.read())) }
+func (f *destinationJob) content() []string { return slices.Sorted(slices.Values(f.read())) }
 
-func (f *fixture) want(content ...string) {
+func (f *destinationJob) want(content ...string) {
 	f.Helper()
 	if got := f.content(); !slices.Equal(got, content) {
 		f.Fatalf("the destination has %q, want %q", got, content)
@@ -133,7 +121,7 @@ func (f *fixture) want(content ...string) {
 }
 
 // await returns the job once the destination has as many values as content.
-func (f *fixture) await(h *runner.Handle, content ...string) *runner.Handle {
+func (f *destinationJob) await(h *runner.Handle, content ...string) *runner.Handle {
 	f.Helper()
 	if !f.bounded {
 		f.must(h.WaitRunning(f.Context()))
@@ -147,7 +135,7 @@ func (f *fixture) await(h *runner.Handle, content ...string) *runner.Handle {
 }
 
 // run runs the job until the destination has the content, and stops it.
-func (f *fixture) run(dir string, content []string, opts ...runner.Option) {
+func (f *destinationJob) run(dir string, content []string, opts ...runner.Option) {
 	f.Helper()
 	if h := f.await(f.start(dir, opts...), content...); !f.bounded {
 		f.must(h.Stop(f.Context()))
@@ -158,7 +146,7 @@ func (f *fixture) run(dir string, content []string, opts ...runner.Option) {
 func has(content ...string) []string { return content }
 
 // refusal returns the message of a start that must be refused and leave the destination as it is.
-func (f *fixture) refusal(dir, part string, opts ...runner.Option) string {
+func (f *destinationJob) refusal(dir, part string, opts ...runner.Option) string {
 	f.Helper()
 	before := f.content()
 	h := f.start(dir, opts...)
@@ -173,7 +161,7 @@ func (f *fixture) refusal(dir, part string, opts ...runner.Option) string {
 var advisedFlags = regexp.MustCompile(`start with (?:-s (\S+) --rewind|--fresh)(?:=(\d+))?`)
 
 // advised returns the options for the flags that a refusal names.
-func (f *fixture) advised(refusal string) []runner.Option {
+func (f *destinationJob) advised(refusal string) []runner.Option {
 	f.Helper()
 	flags := advisedFlags.FindStringSubmatch(refusal)
 	if flags == nil {
@@ -186,24 +174,24 @@ func (f *fixture) advised(refusal string) []runner.Option {
 	return []runner.Option{runner.WithRestore(flags[1]), runner.WithRewindAgain(max(nth, 1))}
 }
 
-func (f *fixture) copyOf(dir string) string {
+func (f *destinationJob) copyOf(dir string) string {
 	to := filepath.Join(f.TempDir(), "copy")
 	f.must(os.CopyFS(to, os.DirFS(dir)))
 	return to
 }
 
 // putBack replaces a directory with its backup.
-func (f *fixture) putBack(dir, backup string) {
+func (f *destinationJob) putBack(dir, backup string) {
 	f.must(os.RemoveAll(dir))
 	f.must(os.Rename(backup, dir))
 }
 
-// runCases runs each case on its own fixture, for which connect sets the destination.
-func runCases(t *testing.T, cases map[string]func(*fixture), broker func(*testing.T) string, connect func(*fixture)) {
+// runDestinationCases runs each case on its own job, for which connect sets the destination.
+func runDestinationCases(t *testing.T, cases map[string]func(*destinationJob), broker func(*testing.T) string, connect func(*destinationJob)) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, broker(t))
+			f := newDestinationJob(t, broker(t))
 			connect(f)
 			test(f)
 		})

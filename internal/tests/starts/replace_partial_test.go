@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"fmt"
@@ -38,14 +38,14 @@ func (c *cluster) putAt(minutes ...int) {
 }
 
 // runToEnd runs a bounded job, and returns its results.
-func runToEnd(t *testing.T, in input, l logic, dir string, opts ...runner.Option) ([]string, *output, error) {
+func runToEnd(t *testing.T, in minuteInput, l minuteLogic, dir string, opts ...runner.Option) ([]string, *jobLog, error) {
 	t.Helper()
-	out, log := collect.New[string](), new(output)
-	err := start(t, func(j *stream.Job) { stream.To(l(in(j)), "out", out) }, dir, log, opts...).Wait()
+	out, log := collect.New[string](), new(jobLog)
+	err := startWithRequestedCheckpoints(t, func(j *stream.Job) { stream.To(l(in(j)), "out", out) }, dir, log, opts...).Wait()
 	return out.Values(), log, err
 }
 
-func timed[S connector.Split, E any](source connector.Source[int, S, E]) input {
+func timed[S connector.Split, E any](source connector.Source[int, S, E]) minuteInput {
 	return func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", source, watermark.Monotonous(at)) }
 }
 
@@ -55,13 +55,13 @@ func (c *cluster) between(from, to kafka.Position, opts ...kafka.SourceOption) *
 }
 
 func TestStartTimeLeavesNoGap(t *testing.T) {
-	onBrokers(t, func(t *testing.T, c *cluster) {
+	onClusters(t, func(t *testing.T, c *cluster) {
 		c.putAt(10, 20, 30)
 		_, err := c.admin.DeleteRecords(t.Context(), kadm.Offsets{c.In: {0: {At: 1}}})
 		expect.NoError(t, err)
 		early, end := kafka.Timestamp(at(5)), kafka.Latest()
-		for _, in := range []input{
-			timed(hybrid.Then(hybrid.New(files(t.TempDir())), c.between(early, end))),
+		for _, in := range []minuteInput{
+			timed(hybrid.Then(hybrid.New(minuteFiles(t.TempDir())), c.between(early, end))),
 			timed(c.between(kafka.Committed("nobody", early), end)),
 		} {
 			got, _, err := runToEnd(t, in, passOn, t.TempDir())
@@ -72,15 +72,15 @@ func TestStartTimeLeavesNoGap(t *testing.T) {
 		dir, all := t.TempDir(), timed(c.between(kafka.Earliest(), end))
 		_, _, err = runToEnd(t, all, passOn, dir, startAt(5))
 		expect.Error(t, err, "gap", "--fresh at a time after the oldest record")
-		read := func(in input, dir string, want []string, opts ...runner.Option) string {
+		read := func(in minuteInput, dir string, want []string, opts ...runner.Option) string {
 			t.Helper()
 			got, log, err := runToEnd(t, in, passOn, dir, opts...)
 			expect.NoError(t, err)
 			wantResults(t, got, want...)
 			return log.String()
 		}
-		read(all, dir, []string{text(30)}, runner.WithFresh(), startAt(25))
-		remaining := []string{text(20), text(30)}
+		read(all, dir, []string{minuteText(30)}, runner.WithFresh(), startAt(25))
+		remaining := []string{minuteText(20), minuteText(30)}
 		read(timed(c.between(early, end, kafka.OnMissingOffset(kafka.GoToEarliest))), t.TempDir(), remaining)
 		read(timed(c.between(kafka.Specific(map[string]map[int32]int64{c.In: {0: 1}}, early), end)), t.TempDir(), remaining)
 
@@ -100,7 +100,7 @@ func oneKey(in stream.Stream[int]) stream.Keyed[int, int] {
 	return stream.KeyBy(in, func(int) int { return 0 })
 }
 
-func total(opts ...stream.Option) logic {
+func total(opts ...stream.Option) minuteLogic {
 	return func(in stream.Stream[int]) stream.Stream[string] {
 		return stream.RunningAggregate(oneKey(in), "total", agg.Count[int](), func(_ int, n int64) string { return fmt.Sprint(n) }, opts...)
 	}
@@ -122,12 +122,12 @@ func TestRebuildPublishesNoPartialTotal(t *testing.T) {
 	c := newCluster(t, kafkatest.Start(t).Addr())
 	c.putAt(10, 20, 70)
 	topic := timed(ratelimit.Limit(c.between(kafka.Earliest(), kafka.Latest()), ratelimit.PerSecond(1e6)))
-	for operator, l := range map[string]logic{
+	for operator, l := range map[string]minuteLogic{
 		"total": total(),
 		"max": func(in stream.Stream[int]) stream.Stream[string] {
 			return passOn(stream.Reduce(oneKey(in), "max", func(a, b int) int { return max(a, b) }))
 		},
-		"windows": aggregate(window.Global(), agg.Count[int](), stream.Trigger(window.CountTrigger(1))),
+		"windows": aggregateMinutes(window.Global(), agg.Count[int](), stream.Trigger(window.CountTrigger(1))),
 		"rows": func(in stream.Stream[int]) stream.Stream[string] {
 			table.To(table.Latest(oneKey(in), "rows"), "copy", collect.NewExactlyOnce[table.Upsert[int, int]]())
 			return passOn(in)
@@ -139,7 +139,7 @@ func TestRebuildPublishesNoPartialTotal(t *testing.T) {
 	}
 
 	dir, slice := t.TempDir(), datagen.FromSlice([]int{10, 20, 70})
-	for _, in := range []input{timed(ownSource{slice}), topic} {
+	for _, in := range []minuteInput{timed(ownSource{slice}), topic} {
 		got, _, err := runToEnd(t, in, total(), dir, startAt(60))
 		expect.Error(t, err, `operator "total"`)
 		wantResults(t, got)

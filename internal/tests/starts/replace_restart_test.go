@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"slices"
@@ -17,17 +17,17 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-const repeats = "this restart repeats the source's input"
+const repeatsInput = "this restart repeats the source's input"
 
 // restarts runs a test with each way in which a Kafka source can restart. in reads from the position start.
-func restarts(t *testing.T, start kafka.Position, test func(*testing.T, *cluster, input, ...runner.Option)) {
+func restarts(t *testing.T, start kafka.Position, test func(*testing.T, *cluster, minuteInput, ...runner.Option)) {
 	for _, name := range []string{"job", "region", "hybrid", "hybrid region"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, kafkatest.Start(t).Addr())
 			empty := hybrid.New(c.source(kafka.Until(kafka.Earliest())))
 			c.start = start
-			in := from("in", c.source())
+			in := fromTopic("in", c.source())
 			if name == "hybrid" || name == "hybrid region" {
 				chain := hybrid.Then(empty, c.source())
 				in = func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", chain) }
@@ -75,7 +75,7 @@ func (c *cluster) commitBeforeLast(group string) {
 
 func TestRestartAtOwnGroupOffsets(t *testing.T) {
 	t.Parallel()
-	restarts(t, kafka.Committed("own", kafka.Latest()), func(t *testing.T, c *cluster, in input, opts ...runner.Option) {
+	restarts(t, kafka.Committed("own", kafka.Latest()), func(t *testing.T, c *cluster, in minuteInput, opts ...runner.Option) {
 		j := newCopier(t)
 		j.beforeFailure = func() { c.commitBeforeLast("own") }
 		j.start(in, opts...).fail(c, 1, 2)
@@ -83,13 +83,13 @@ func TestRestartAtOwnGroupOffsets(t *testing.T) {
 		if got := j.stop(); !slices.Equal(got, []int{1, 2, 99}) {
 			t.Errorf("the output is %v, want each record once", got)
 		}
-		j.wantLog(repeats, 0)
+		j.wantLog(repeatsInput, 0)
 	})
 }
 
 func TestRestartIgnoresAnEarlierOffsetOfTheGroup(t *testing.T) {
 	t.Parallel()
-	restarts(t, kafka.Committed("own", kafka.Latest()), func(t *testing.T, c *cluster, in input, opts ...runner.Option) {
+	restarts(t, kafka.Committed("own", kafka.Latest()), func(t *testing.T, c *cluster, in minuteInput, opts ...runner.Option) {
 		c.put(old)
 		j := newCopier(t)
 		j.beforeFailure = func() {
@@ -106,13 +106,13 @@ func TestRestartIgnoresAnEarlierOffsetOfTheGroup(t *testing.T) {
 
 func TestRestartAtLatestWarnsThatItRepeatsItsInput(t *testing.T) {
 	t.Parallel()
-	restarts(t, kafka.Latest(), func(t *testing.T, c *cluster, in input, opts ...runner.Option) {
+	restarts(t, kafka.Latest(), func(t *testing.T, c *cluster, in minuteInput, opts ...runner.Option) {
 		j := newCopier(t).start(in, opts...)
 		j.fail(c, 1, 2)
 		if got := j.finish(c); !slices.Equal(got, []int{1, 2, 1, 2, 99}) {
 			t.Errorf("the output is %v, want a repetition and no loss", got)
 		}
-		j.wantLog(repeats, 1)
+		j.wantLog(repeatsInput, 1)
 		j.log.want(t, "--checkpoint-dir")
 	})
 }
@@ -121,7 +121,7 @@ func TestRegionResumesFromARequestedCheckpoint(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, kafkatest.Start(t).Addr())
 	c.start = kafka.Latest()
-	j := newCopier(t).start(from("in", c.source()), checkpointsIn(c.dir))
+	j := newCopier(t).start(fromTopic("in", c.source()), checkpointsIn(c.dir))
 	j.awaitReading(c)
 	_, err := j.Checkpoint(t.Context())
 	expect.NoError(t, err)
@@ -149,7 +149,7 @@ func (d deployments) topic(name string) *cluster {
 func (d deployments) deploy(topic string, more ...string) *copier {
 	source := kafka.Source(topic, codec.JSON[int](), kafka.Brokers(d.Broker), kafka.StartAt(kafka.Latest()),
 		kafka.Topics(more...))
-	in := from("in", source)
+	in := fromTopic("in", source)
 	if d.hybrid {
 		chain := hybrid.Then(hybrid.New(d.source(kafka.Until(kafka.Earliest()))), source)
 		in = func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", chain) }

@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"testing"
@@ -18,7 +18,7 @@ import (
 func TestOneDeadLetterKeepsTheTimeForARebuild(t *testing.T) {
 	const undecodable = -1
 	synctest.Test(t, func(t *testing.T) {
-		f, dead := newFixture(t, nil, undecodable, 10, 70, 150), collect.NewExactlyOnce[string]()
+		f, dead := newMinuteJob(t, nil, undecodable, 10, 70, 150), collect.NewExactlyOnce[string]()
 		build := func(j *stream.Job) {
 			in := f.in.Stream(j, "in", watermark.Bounded(disorder, func(minute int) time.Time {
 				if minute == undecodable {
@@ -31,17 +31,17 @@ func TestOneDeadLetterKeepsTheTimeForARebuild(t *testing.T) {
 		}
 		run := func(until int, opts ...runner.Option) {
 			t.Helper()
-			h := start(t, build, f.dir, &f.log, opts...)
+			h := startWithRequestedCheckpoints(t, build, f.dir, &f.log, opts...)
 			backoff.Sleep(t.Context(), time.Second)
 			expect.NoError(t, h.Stop(t.Context()))
 			_, err := h.PublishedUntil()
-			expect.Error(t, err, "With --publish-from "+text(until)+`, sink "dead" repeats results`)
+			expect.Error(t, err, "With --publish-from "+minuteText(until)+`, sink "dead" repeats results`)
 		}
 		run(120)
 		run(120, runner.WithParallelism(16))
 		f.in.Push(190)
 		run(180, runner.WithFresh(), publishFrom(120))
 		wantResults(t, f.out.Values(), "00:00=1", "01:00=1", "02:00=1")
-		wantResults(t, dead.Values(), text(undecodable), text(undecodable))
+		wantResults(t, dead.Values(), minuteText(undecodable), minuteText(undecodable))
 	})
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"slices"
@@ -14,12 +14,12 @@ import (
 )
 
 // replica starts a process of the job with --standby.
-func (f *fixture) replica(opts ...runner.Option) *runner.Handle {
+func (f *minuteJob) replica(opts ...runner.Option) *runner.Handle {
 	return f.start(append(slices.Clip(opts), runner.WithStandby())...)
 }
 
 // handOver stops the leader, and advances the bubble's clock until a standby has processed its input.
-func (f *fixture) handOver(leader *runner.Handle) {
+func (f *minuteJob) handOver(leader *runner.Handle) {
 	f.t.Helper()
 	expect.NoError(f.t, leader.Stop(f.t.Context()))
 	backoff.Sleep(f.t.Context(), 10*time.Second)
@@ -49,7 +49,7 @@ func TestEveryReplicaHasTheFlags(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t, hourly(), 10, 70)
+				f := newMinuteJob(t, hourly(), 10, 70)
 				old := f.replica()
 				path, err := old.Savepoint(t.Context(), t.TempDir())
 				expect.NoError(t, err)
@@ -72,7 +72,7 @@ func TestEveryReplicaHasTheFlags(t *testing.T) {
 func TestEveryReplicaHasTheTimes(t *testing.T) {
 	expect.SkipWithoutLocks(t)
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, hourly(), 10, 70, 130)
+		f := newMinuteJob(t, hourly(), 10, 70, 130)
 		leader, standby := f.replica(startAt(0), publishFrom(60)), f.replica(startAt(0), publishFrom(60))
 		f.handOver(leader)
 		f.push(190)
@@ -84,7 +84,7 @@ func TestEveryReplicaHasTheTimes(t *testing.T) {
 func TestReplicaDoesNotRepeatAFinishedJob(t *testing.T) {
 	expect.SkipWithoutLocks(t)
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, hourly(), 10)
+		f := newMinuteJob(t, hourly(), 10)
 		leader, standby := f.replica(runner.WithFresh()), f.replica(runner.WithFresh())
 		f.in.End()
 		expect.NoError(t, leader.Wait())
@@ -104,7 +104,7 @@ func TestStandbyObjectsToItsFlags(t *testing.T) {
 		"start earlier, ": {runner.WithFreshAgain(2), startAt(30), publishFrom(30)},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newFixture(t, hourly(), 10, 70)
+			f := newMinuteJob(t, hourly(), 10, 70)
 			f.wantHandover(60, runner.WithFresh())
 			leader, standby := f.replica(), f.replica(flags...)
 			f.log.want(t, "this standby would fail", want)
@@ -116,7 +116,7 @@ func TestStandbyObjectsToItsFlags(t *testing.T) {
 
 func TestSecondRebuildIsNotIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, hourly(), 10, 70, 130)
+		f := newMinuteJob(t, hourly(), 10, 70, 130)
 		for range 2 {
 			f.wantHandover(120, runner.WithFresh(), publishFrom(60))
 		}

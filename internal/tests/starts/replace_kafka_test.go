@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"context"
@@ -94,7 +94,7 @@ func (k *kafkaJob) build(j *stream.Job) {
 	})
 	l := hourly()
 	if k.Sum {
-		l = aggregate(window.Tumbling(time.Hour), agg.Sum(func(minute int) int { return minute % 60 }))
+		l = aggregateMinutes(window.Tumbling(time.Hour), agg.Sum(func(minute int) int { return minute % 60 }))
 	}
 	stream.To(l(in), "out", kafka.Sink(k.Out, codec.String(), kafka.Brokers(k.Broker), kafka.ExactlyOnce(k.Out)))
 }
@@ -107,15 +107,10 @@ type cluster struct {
 	admin  *kadm.Client
 }
 
-func onBrokers(t *testing.T, test func(*testing.T, *cluster)) {
-	t.Parallel()
-	t.Run("in-process", func(t *testing.T) { test(t, newCluster(t, kafkatest.Start(t).Addr())) })
-	t.Run("real", func(t *testing.T) {
-		if os.Getenv("WEIR_KAFKA") == "" {
-			t.Skip("set WEIR_KAFKA=host:port to run on a real broker")
-		}
-		test(t, newCluster(t, os.Getenv("WEIR_KAFKA")))
-	})
+// onClusters runs a test with a new cluster on each broker of onBrokers.
+func onClusters(t *testing.T, test func(*testing.T, *cluster)) {
+	inProcess := func(t *testing.T) string { return kafkatest.Start(t).Addr() }
+	onBrokers(t, inProcess, func(t *testing.T, broker func(*testing.T) string) { test(t, newCluster(t, broker(t))) })
 }
 
 func newCluster(t *testing.T, broker string) *cluster {
@@ -161,17 +156,17 @@ func (c *cluster) groupOffset() (sum int64) {
 	return sum
 }
 
-type process struct {
+type kafkaProcess struct {
 	*exec.Cmd
-	stdout, stderr output
+	stdout, stderr jobLog
 }
 
 // launch runs the job in a child process. The process would register for discovery in c.dir.
-func (c *cluster) launch(args ...string) *process {
+func (c *cluster) launch(args ...string) *kafkaProcess {
 	job, err := json.Marshal(c.kafkaJob)
 	expect.NoError(c.t, err)
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-	p := &process{Cmd: exec.CommandContext(ctx, os.Args[0], append([]string{
+	p := &kafkaProcess{Cmd: exec.CommandContext(ctx, os.Args[0], append([]string{
 		"run", "--job", string(job), "-p", "2", "--http", "off", "--output", "json",
 		"--checkpoint-dir", c.dir, "--checkpoint-interval", "100ms", "-Drestart-strategy.type=none",
 	}, args...)...)}
@@ -188,7 +183,7 @@ func (c *cluster) launch(args ...string) *process {
 }
 
 // stop sends SIGTERM, and returns the time that the stop reports.
-func (p *process) stop(t *testing.T) string {
+func (p *kafkaProcess) stop(t *testing.T) string {
 	t.Helper()
 	expect.NoError(t, p.Process.Signal(syscall.SIGTERM))
 	expect.NoError(t, p.Wait())
@@ -198,7 +193,7 @@ func (p *process) stop(t *testing.T) string {
 	return end.Published.Until
 }
 
-func (p *process) awaitKill(t *testing.T, afterCheckpoint bool) {
+func (p *kafkaProcess) awaitKill(t *testing.T, afterCheckpoint bool) {
 	t.Helper()
 	err := p.Wait()
 	if p.ProcessState.Exited() || strings.Contains(p.stderr.String(), "snapshot completed") != afterCheckpoint {
@@ -208,24 +203,24 @@ func (p *process) awaitKill(t *testing.T, afterCheckpoint bool) {
 
 func TestRebuiltJobTakesOver(t *testing.T) {
 	expect.SkipOnWindows(t, "SIGTERM")
-	onBrokers(t, func(t *testing.T, c *cluster) {
+	onClusters(t, func(t *testing.T, c *cluster) {
 		c.produce(0, 210)
 		old := c.launch()
 		c.published(3)
 		until := old.stop(t)
-		if until != text(180) {
+		if until != minuteText(180) {
 			t.Fatalf("the stop reports %q", until)
 		}
 
 		c.produce(210, 330)
 		c.Sum, c.Oldest, c.KillAtStart = true, 60, true
-		c.launch("--fresh", "--start-at", text(60), "--publish-from", until).awaitKill(t, false)
+		c.launch("--fresh", "--start-at", minuteText(60), "--publish-from", until).awaitKill(t, false)
 		c.KillAtStart, c.KillAt, c.PerCheckpoint = false, 170, 2
 		c.launch().awaitKill(t, true)
 		c.KillAt, c.PerCheckpoint = 0, 1000
 		rebuilt := c.launch()
 		c.published(5)
-		if until := rebuilt.stop(t); until != text(300) {
+		if until := rebuilt.stop(t); until != minuteText(300) {
 			t.Errorf("the second stop reports %q", until)
 		}
 		wantResults(t, c.published(5), "00:00=6", "01:00=6", "02:00=6", "03:00=150", "04:00=150")
@@ -234,9 +229,9 @@ func TestRebuiltJobTakesOver(t *testing.T) {
 
 func TestDryRunBesideTheRunningJob(t *testing.T) {
 	expect.SkipOnWindows(t, "SIGTERM")
-	onBrokers(t, func(t *testing.T, c *cluster) {
+	onClusters(t, func(t *testing.T, c *cluster) {
 		c.produce(0, 90)
-		production := start(t, c.build, c.dir, new(output))
+		production := startWithRequestedCheckpoints(t, c.build, c.dir, new(jobLog))
 		await(t, "the first hour", func() bool { s := production.Status(); return s.RecordsIn == 9 && s.RecordsOut == 1 })
 		_, err := production.Checkpoint(t.Context()) // Its transaction has no commit marker.
 		expect.NoError(t, err)
@@ -249,14 +244,14 @@ func TestDryRunBesideTheRunningJob(t *testing.T) {
 		taken, err := net.Listen("tcp", "127.0.0.1:0")
 		expect.NoError(t, err)
 		defer taken.Close()
-		before, dir := tree(t, c.dir), t.TempDir()
+		before, dir := directoryTree(t, c.dir), t.TempDir()
 		rehearsal := c.launch("--dry-run", dir, "--http", taken.Addr().String(), "--metrics", taken.Addr().String())
 		c.produce(150, 210)
-		await(t, "the results of the dry run", func() bool { return len(lines(dir, "out.jsonl")) >= 2 })
+		await(t, "the results of the dry run", func() bool { return len(linesOfFile(dir, "out.jsonl")) >= 2 })
 		rehearsal.stop(t)
-		wantResults(t, lines(dir, "out.jsonl"),
+		wantResults(t, linesOfFile(dir, "out.jsonl"),
 			`{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=6"}`, `{"event_time":"2026-03-01T02:59:59.999Z","record":"02:00=6"}`)
-		if after := tree(t, c.dir); !slices.Equal(after, before) || c.groupOffset() != 9 {
+		if after := directoryTree(t, c.dir); !slices.Equal(after, before) || c.groupOffset() != 9 {
 			t.Errorf("group offset %d; before:\n%s\nafter:\n%s", c.groupOffset(), before, after)
 		}
 		wantResults(t, c.published(1), "00:00=6")
@@ -272,10 +267,10 @@ func TestWhichSourcesStartAtTheTime(t *testing.T) {
 	c := newCluster(t, kafkatest.Start(t).Addr())
 	c.produce(0, 120)
 	source, timed := c.source(kafka.Until(kafka.Latest())), watermark.Bounded(disorder, at)
-	read := func(want int64, from func(*stream.Job) stream.Stream[int]) *output {
+	read := func(want int64, from func(*stream.Job) stream.Stream[int]) *jobLog {
 		t.Helper()
-		log := new(output)
-		h := start(t, func(j *stream.Job) { stream.To(passOn(from(j)), "out", collect.New[string]()) }, t.TempDir(), log, startAt(60))
+		log := new(jobLog)
+		h := startWithRequestedCheckpoints(t, func(j *stream.Job) { stream.To(passOn(from(j)), "out", collect.New[string]()) }, t.TempDir(), log, startAt(60))
 		expect.NoError(t, h.Wait())
 		if got := h.Status().RecordsIn; got != want {
 			t.Errorf("the source has read %d records, want %d", got, want)
@@ -298,8 +293,8 @@ func TestIgnoredStartPositionIsLogged(t *testing.T) {
 	for i, position := range []kafka.Position{kafka.Earliest(), kafka.Earliest(), kafka.Latest(), kafka.Latest()} {
 		c.start = position
 		c.produce(10*i, 10*i+10)
-		log := new(output)
-		h := start(t, c.build, c.dir, log)
+		log := new(jobLog)
+		h := startWithRequestedCheckpoints(t, c.build, c.dir, log)
 		await(t, "a record", func() bool { return h.Status().RecordsIn == 1 })
 		expect.NoError(t, h.Stop(t.Context()))
 		if i >= 2 {

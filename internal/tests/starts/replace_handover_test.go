@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"context"
@@ -35,22 +35,22 @@ func TestReportOfAStop(t *testing.T) {
 		})
 	}
 	for name, tc := range map[string]struct {
-		logic   logic
+		logic   minuteLogic
 		until   int
 		inexact []string
 	}{
 		"windows":          {logic: hourly(), until: 120},
-		"sessions":         {logic: aggregate(window.Session(20*time.Minute), agg.Count[int]()), until: 90},
+		"sessions":         {logic: aggregateMinutes(window.Session(20*time.Minute), agg.Count[int]()), until: 90},
 		"expired lateness": {logic: hourly(stream.AllowedLateness(25 * time.Minute)), until: 120},
 		"pending call":     {logic: secondCallHangs, until: 60},
-		"open lateness":    {logic: hourly(stream.AllowedLateness(26 * time.Minute)), inexact: []string{"allowed lateness of 26m", text(120) + " repeats no", text(119) + " misses none"}},
+		"open lateness":    {logic: hourly(stream.AllowedLateness(26 * time.Minute)), inexact: []string{"allowed lateness of 26m", minuteText(120) + " repeats no", minuteText(119) + " misses none"}},
 		"early trigger":    {logic: hourly(stream.Trigger(window.CountTrigger(1))), inexact: []string{"02:59:59.999Z", "early triggers"}},
-		"second sink":      {logic: twoSinks, inexact: []string{`sink "raw" has published a result at ` + text(150), "With --publish-from " + text(120) + `, sink "raw" repeats`}},
-		"no result":        {logic: aggregate(window.Tumbling(24*time.Hour), agg.Count[int]()), inexact: []string{"published no result"}},
+		"second sink":      {logic: twoSinks, inexact: []string{`sink "raw" has published a result at ` + minuteText(150), "With --publish-from " + minuteText(120) + `, sink "raw" repeats`}},
+		"no result":        {logic: aggregateMinutes(window.Tumbling(24*time.Hour), agg.Count[int]()), inexact: []string{"published no result"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t, tc.logic, 10, 70)
+				f := newMinuteJob(t, tc.logic, 10, 70)
 				h := f.start()
 				f.push(150)
 				expect.NoError(t, h.Stop(t.Context()))
@@ -70,7 +70,7 @@ func TestReportOfAStop(t *testing.T) {
 
 func TestDrainHasNoHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newFixture(t, hourly(), 10, 70).start()
+		h := newMinuteJob(t, hourly(), 10, 70).start()
 		_, err := h.PublishedUntil()
 		expect.Error(t, err, "has not been stopped")
 		_, err = h.DrainWithSavepoint(t.Context(), t.TempDir())
@@ -82,9 +82,9 @@ func TestDrainHasNoHandover(t *testing.T) {
 
 // Wherever a stop reports a time, the two jobs together publish the results of one uninterrupted job.
 func TestRandomHandovers(t *testing.T) {
-	logics := []logic{
+	logics := []minuteLogic{
 		hourly(), passOn, hourly(stream.AllowedLateness(20 * time.Minute)), hourly(stream.Trigger(window.CountTrigger(4))),
-		aggregate(window.Sliding(time.Hour, 20*time.Minute), agg.Count[int]()), aggregate(window.Session(450*time.Second), agg.Count[int]()),
+		aggregateMinutes(window.Sliding(time.Hour, 20*time.Minute), agg.Count[int]()), aggregateMinutes(window.Session(450*time.Second), agg.Count[int]()),
 	}
 	exact := 0
 	for seed := range 36 {
@@ -94,14 +94,14 @@ func TestRandomHandovers(t *testing.T) {
 			for now := 5; now < 400; now += r.IntN(12) {
 				input = append(input, now-r.IntN(6))
 			}
-			old := newFixture(t, l, input[:r.IntN(len(input))]...)
+			old := newMinuteJob(t, l, input[:r.IntN(len(input))]...)
 			until, err := old.run()
 			if err != nil {
 				return
 			}
 			exact++
 			finish := func(opts ...runner.Option) []string {
-				f := newFixture(t, l, input...)
+				f := newMinuteJob(t, l, input...)
 				f.in.End()
 				expect.NoError(t, f.start(opts...).Wait())
 				return slices.Sorted(slices.Values(f.out.Values()))
@@ -117,7 +117,7 @@ func TestRandomHandovers(t *testing.T) {
 
 func TestPublishFromIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, hourly(), 10, 70)
+		f := newMinuteJob(t, hourly(), 10, 70)
 		h := f.start(publishFrom(180))
 		h.Cancel() // The job has no snapshot.
 		<-h.Done()
@@ -140,42 +140,42 @@ func TestPublishFromIsRemembered(t *testing.T) {
 
 func TestNoPartialFirstWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, hourly(), 10, 70, 130, 190)
+		f := newMinuteJob(t, hourly(), 10, 70, 130, 190)
 		// The second start inherits the times from the claim of the first start, as after a kill.
 		for _, opts := range [][]runner.Option{{startAt(65), publishFrom(100)}, nil} {
-			expect.Error(t, f.start(opts...).Wait(), "complete only from "+text(120), `operator "windows"`)
+			expect.Error(t, f.start(opts...).Wait(), "complete only from "+minuteText(120), `operator "windows"`)
 		}
 		f.wantHandover(180, runner.WithFresh(), startAt(65))
 		wantResults(t, f.out.Values(), "02:00=1")
 		f.log.want(t, "this source begins at its own start position")
 
-		f = newFixture(t, aggregate(window.Session(time.Hour), agg.Count[int]()))
+		f = newMinuteJob(t, aggregateMinutes(window.Session(time.Hour), agg.Count[int]()))
 		f.wantHandover(65, startAt(65))
 		f.log.want(t, "depend on records before --start-at")
 	})
 }
 
 func TestResultsWithoutTimestampsArePublished(t *testing.T) {
-	out, log := collect.New[string](), new(output)
+	out, log := collect.New[string](), new(jobLog)
 	build := func(j *stream.Job) { stream.To(passOn(stream.FromSlice(j, "in", []int{1})), "out", out) }
-	expect.NoError(t, start(t, build, t.TempDir(), log, publishFrom(60)).Wait())
-	wantResults(t, out.Values(), text(1))
+	expect.NoError(t, startWithRequestedCheckpoints(t, build, t.TempDir(), log, publishFrom(60)).Wait())
+	wantResults(t, out.Values(), minuteText(1))
 	log.want(t, "cannot hold back results without a timestamp")
 }
 
 func TestGoldenTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		input := []int{10, 70, 130}
-		f := newFixture(t, hourly(), input...)
+		f := newMinuteJob(t, hourly(), input...)
 		saved := golden.Copy(t, "testdata/times", func() string {
-			old := newFixture(t, hourly(), input...)
+			old := newMinuteJob(t, hourly(), input...)
 			old.dir = "memory:"
 			path, err := old.start(startAt(0), publishFrom(60)).StopWithSavepoint(t.Context(), t.TempDir())
 			expect.NoError(t, err)
 			return path
 		})
 		f.wantHandover(120, startAt(0), runner.WithRestore(saved))
-		f.log.want(t, "publish_from="+text(60))
+		f.log.want(t, "publish_from="+minuteText(60))
 		if strings.Contains(f.log.String(), "ignoring --start-at") {
 			t.Errorf("the stored start time is lost:\n%s", &f.log)
 		}
@@ -187,7 +187,7 @@ func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
 	const warning = "holds back late and backfilled results"
 	for _, backfill := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newFixture(t, hourly(stream.AllowedLateness(2*time.Hour)), 10, 70, 130)
+			f := newMinuteJob(t, hourly(stream.AllowedLateness(2*time.Hour)), 10, 70, 130)
 			expect.NoError(t, f.start(publishFrom(60)).Stop(t.Context()))
 			if strings.Contains(f.log.String(), warning) {
 				t.Errorf("the warm-up warns:\n%s", &f.log)
@@ -196,7 +196,7 @@ func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
 			if backfill {
 				source = "new"
 			}
-			h := start(t, f.withIDs(source, "out"), f.dir, &f.log, runner.WithOption("execution.savepoint.ignore-unclaimed-state", "true"))
+			h := startWithRequestedCheckpoints(t, f.withIDs(source, "out"), f.dir, &f.log, runner.WithOption("execution.savepoint.ignore-unclaimed-state", "true"))
 			f.push(140)
 			if !backfill {
 				f.push(20)
@@ -209,11 +209,11 @@ func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
 
 func TestRenamedSinkKeepsItsHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, hourly(), 10, 70)
+		f := newMinuteJob(t, hourly(), 10, 70)
 		f.out = collect.New[string]()
 		f.wantHandover(60)
 		for i := range 2 {
-			h := start(t, f.withIDs("in", "renamed"), f.dir, &f.log)
+			h := startWithRequestedCheckpoints(t, f.withIDs("in", "renamed"), f.dir, &f.log)
 			f.push(80 + i)
 			expect.NoError(t, h.Stop(t.Context()))
 			if until, err := h.PublishedUntil(); err != nil || !until.Equal(at(60)) {

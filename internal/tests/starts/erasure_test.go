@@ -1,6 +1,6 @@
 //go:build long
 
-package erasure
+package starts
 
 import (
 	"os"
@@ -10,18 +10,19 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
-func inEachSetting(t *testing.T, test func(*job)) {
-	for name, s := range settings {
-		t.Run(name, func(t *testing.T) { simulate(t, s, test) })
+func inEachSetting(t *testing.T, test func(*erasingJob)) {
+	for name, s := range erasureSettings {
+		t.Run(name, func(t *testing.T) { simulateErasure(t, s, test) })
 	}
 }
 
 func TestQuietJobErases(t *testing.T) {
-	inEachSetting(t, func(j *job) {
+	inEachSetting(t, func(j *erasingJob) {
 		j.remove()
-		pass(eraseWithin)
+		passTime(eraseWithin)
 		j.requireErased(".")
 		j.requireIntact()
 	})
@@ -29,13 +30,13 @@ func TestQuietJobErases(t *testing.T) {
 
 // The changes of a hot key go to overlays and patches, which leave its old row alone.
 func TestHotKeysErase(t *testing.T) {
-	inEachSetting(t, func(j *job) {
-		hot := []change{{Key: "bob", Value: secrets["overwritten"]}, {"dan", "entries", "0", "y"}, {"fay", "aging", "0", "y"}}
+	inEachSetting(t, func(j *erasingJob) {
+		hot := []profileChange{{Key: "bob", Value: secrets["overwritten"]}, {"dan", "entries", "0", "y"}, {"fay", "aging", "0", "y"}}
 		j.send(hot...)
 		j.send(hot...)
-		j.send(change{Key: "ann"}, change{Key: "bob", Value: "new"}, change{"cat", "entries", "email", ""}, change{"dan", "entries", "email", ""})
+		j.send(profileChange{Key: "ann"}, profileChange{Key: "bob", Value: "new"}, profileChange{"cat", "entries", "email", ""}, profileChange{"dan", "entries", "email", ""})
 		hot[0].Value = "new"
-		for end := time.Now().Add(lifetime + eraseWithin); time.Now().Before(end); pass(interval - time.Second) {
+		for end := time.Now().Add(lifetime + eraseWithin); time.Now().Before(end); passTime(interval - time.Second) {
 			j.send(hot...)
 		}
 		j.requireErased(".")
@@ -47,12 +48,12 @@ func TestHotKeysErase(t *testing.T) {
 func TestShortRunsErase(t *testing.T) {
 	for name, added := range map[string]int{"restarts": 0, "rescaling": 1} {
 		t.Run(name, func(t *testing.T) {
-			inEachSetting(t, func(j *job) {
+			inEachSetting(t, func(j *erasingJob) {
 				j.remove()
 				step := added
 				for end := time.Now().Add(eraseWithin); time.Now().Before(end); step = -step {
 					j.stop()
-					pass(eraseWithin / 12)
+					passTime(eraseWithin / 12)
 					j.parallelism += step
 					j.start()
 				}
@@ -67,10 +68,10 @@ func TestShortRunsErase(t *testing.T) {
 
 // The run has only its final checkpoint, so the number of retained checkpoints would keep two of the earlier run.
 func TestOverdueRunErases(t *testing.T) {
-	inEachSetting(t, func(j *job) {
+	inEachSetting(t, func(j *erasingJob) {
 		j.remove()
 		j.stop()
-		pass(eraseWithin)
+		passTime(eraseWithin)
 		j.start()
 		j.stop()
 		j.requireErased(".")
@@ -81,15 +82,15 @@ func TestOverdueRunErases(t *testing.T) {
 
 func TestLocalFilesEraseWithoutCheckpoints(t *testing.T) {
 	for _, name := range []string{"lsm on disk", "lsm parked"} {
-		s := settings[name]
+		s := erasureSettings[name]
 		s.options = append(slices.Clone(s.options), "execution.checkpointing.interval=24h")
 		t.Run(name, func(t *testing.T) {
-			simulate(t, s, func(j *job) {
+			simulateErasure(t, s, func(j *erasingJob) {
 				if found := j.find("lsm"); len(found) != len(secrets) {
 					j.t.Fatalf("the search finds only %v", found)
 				}
 				j.remove()
-				pass(eraseWithin)
+				passTime(eraseWithin)
 				j.requireErased("lsm")
 			})
 		})
@@ -97,31 +98,31 @@ func TestLocalFilesEraseWithoutCheckpoints(t *testing.T) {
 }
 
 // forgetRewrites gives the checkpoints the form of release 0e1bc81a.
-func (j *job) forgetRewrites() {
+func (j *erasingJob) forgetRewrites() {
 	j.eachFile("checkpoints", func(path string) {
 		if filepath.Base(path) != snapshot.MetadataName {
 			return
 		}
 		data, err := os.ReadFile(path)
-		j.check(err)
+		expect.NoError(j.t, err)
 		m, err := snapshot.DecodeMetadata(data)
-		j.check(err)
+		expect.NoError(j.t, err)
 		for _, op := range m.Operators {
 			for i := range op.Subtasks {
 				op.Subtasks[i].Rewritten = nil
 			}
 		}
 		data, err = snapshot.EncodeMetadata(m)
-		j.check(err)
-		j.check(os.WriteFile(path, data, 0o600))
+		expect.NoError(j.t, err)
+		expect.NoError(j.t, os.WriteFile(path, data, 0o600))
 	})
 }
 
 // newBytes returns the size of the shared files that seen lacks, and adds them.
-func (j *job) newBytes(seen map[string]bool) (n int64) {
+func (j *erasingJob) newBytes(seen map[string]bool) (n int64) {
 	j.eachFile("checkpoints/profiles/shared", func(path string) {
 		info, err := os.Stat(path)
-		j.check(err)
+		expect.NoError(j.t, err)
 		if !seen[path] {
 			n += info.Size()
 		}
@@ -132,21 +133,21 @@ func (j *job) newBytes(seen map[string]bool) (n int64) {
 
 func TestRewriteAfterTheUpgradeIsGradual(t *testing.T) {
 	for name, keys := range map[string]int{"heap": 40_000, "lsm on disk": 170_000} {
-		s := settings[name]
+		s := erasureSettings[name]
 		s.keys = keys
 		s.options = append(slices.Clone(s.options), "execution.checkpointing.interval=1s")
 		t.Run(name, func(t *testing.T) {
-			simulate(t, s, func(j *job) {
+			simulateErasure(t, s, func(j *erasingJob) {
 				j.remove()
 				j.stop()
 				j.forgetRewrites()
-				pass(eraseWithin)
+				passTime(eraseWithin)
 				seen := map[string]bool{}
 				j.newBytes(seen)
 				j.start()
 				var most, total int64
 				for range eraseWithin / time.Second {
-					pass(time.Second)
+					passTime(time.Second)
 					n := j.newBytes(seen)
 					most = max(most, n)
 					total += n

@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"fmt"
@@ -24,19 +24,19 @@ func writeMinute(t *testing.T, dir string, minute int) string {
 	return path
 }
 
-func files(path string) *file.Files[int] { return file.Source(path, file.JSONLines[int]()) }
+func minuteFiles(path string) *file.Files[int] { return file.Source(path, file.JSONLines[int]()) }
 
 func TestFinishedJobDoesNotIgnoreOtherInput(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, kafkatest.Start(t).Addr())
 	c.putAt(1, 2)
 	in := t.TempDir()
-	one, two := files(writeMinute(t, in, 1)), files(writeMinute(t, in, 2))
+	one, two := minuteFiles(writeMinute(t, in, 1)), minuteFiles(writeMinute(t, in, 2))
 	first, second, end := kafka.Earliest(), kafka.Timestamp(at(2)), kafka.Latest()
 	slice := datagen.FromSlice([]int{1})
 	renamed := func(j *stream.Job) stream.Stream[int] { return stream.From(j, "other", slice) }
 	for name, tc := range map[string]struct {
-		before, after input
+		before, after minuteInput
 		cause         string
 		records       int
 	}{
@@ -70,7 +70,7 @@ func TestFinishedJobDoesNotIgnoreOtherFiles(t *testing.T) {
 	expect.SkipWithoutLocks(t)
 	in, dir := t.TempDir(), t.TempDir()
 	night := func(opts ...runner.Option) ([]string, error) {
-		got, _, err := runToEnd(t, timed(hybrid.New(files(in))), passOn, dir, append(opts, runner.WithStandby())...)
+		got, _, err := runToEnd(t, timed(hybrid.New(minuteFiles(in))), passOn, dir, append(opts, runner.WithStandby())...)
 		return got, err
 	}
 	monday := writeMinute(t, in, 1)
@@ -85,7 +85,7 @@ func TestFinishedJobDoesNotIgnoreOtherFiles(t *testing.T) {
 	expect.Error(t, err, "were added, modified or removed", "pass --fresh=2 or")
 	got, err := night(runner.WithFreshAgain(2))
 	expect.NoError(t, err)
-	wantResults(t, got, text(2))
+	wantResults(t, got, minuteText(2))
 }
 
 func TestAnotherSpellingOfAPathIsNoOtherInput(t *testing.T) {
@@ -99,10 +99,10 @@ func TestAnotherSpellingOfAPathIsNoOtherInput(t *testing.T) {
 		relative = in + "/." // The temporary directory is on another volume.
 	}
 	for _, spelling := range []string{in, in + "/", relative} {
-		_, _, err := runToEnd(t, timed(files(spelling)), passOn, dir)
+		_, _, err := runToEnd(t, timed(minuteFiles(spelling)), passOn, dir)
 		expect.NoError(t, err)
 	}
 	writeMinute(t, in, 2)
-	_, _, err = runToEnd(t, timed(files(relative)), passOn, dir)
+	_, _, err = runToEnd(t, timed(minuteFiles(relative)), passOn, dir)
 	expect.Error(t, err, "were added, modified or removed")
 }

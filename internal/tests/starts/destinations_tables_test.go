@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"github.com/weirstream/weir/codec"
@@ -12,23 +12,23 @@ import (
 
 const obsoleteRows = "obsolete rows would stay"
 
-func (f *fixture) table(j *stream.Job) table.Table[string, string] {
+func (f *destinationJob) table(j *stream.Job) table.Table[string, string] {
 	return table.From(j, "in", kafka.TableSource(f.in, codec.String(), codec.String(), f.sourceOptions()...))
 }
 
-// rows changes the destination of a table, as a user or another writer does.
-type rows struct {
+// tableRows changes the destination of a table, as a user or another writer does.
+type tableRows struct {
 	// empty deletes all rows, and insert adds a row.
-	empty  func(*fixture)
-	insert func(f *fixture, key string)
+	empty  func(*destinationJob)
+	insert func(f *destinationJob, key string)
 	// deleteOwn deletes a row of the job, as a refusal advises for a shared destination.
-	deleteOwn func(f *fixture, key, refusal string)
+	deleteOwn func(f *destinationJob, key, refusal string)
 }
 
 // tableCases hold for each sink of a table. The destination's content is its keys.
-func tableCases(r rows) map[string]func(*fixture) {
+func tableCases(r tableRows) map[string]func(*destinationJob) {
 	// replaceRow runs the job for the row "a", and then replaces that row with "b" while the job is down.
-	replaceRow := func(f *fixture) (dir string) {
+	replaceRow := func(f *destinationJob) (dir string) {
 		dir = f.TempDir()
 		f.put(f.in, "a")
 		f.run(dir, has("a"))
@@ -36,8 +36,8 @@ func tableCases(r rows) map[string]func(*fixture) {
 		f.put(f.in, "b")
 		return dir
 	}
-	return map[string]func(*fixture){
-		"fresh": func(f *fixture) {
+	return map[string]func(*destinationJob){
+		"fresh": func(f *destinationJob) {
 			dir := replaceRow(f)
 			f.refusal(dir, obsoleteRows, runner.WithFresh())
 			f.refusal(dir, "empty the destination", runner.WithFresh(), runner.WithStandby())
@@ -46,13 +46,13 @@ func tableCases(r rows) map[string]func(*fixture) {
 			f.put(f.in, "c")
 			f.run(dir, has("b", "c"), runner.WithFresh(), runner.WithStandby())
 		},
-		"refused fresh keeps the state": func(f *fixture) {
+		"refused fresh keeps the state": func(f *destinationJob) {
 			dir := replaceRow(f)
 			f.refusal(dir, obsoleteRows, runner.WithFresh())
 			f.put(f.in, "c")
 			f.run(dir, has("b", "c"))
 		},
-		"missing directory": func(f *fixture) {
+		"missing directory": func(f *destinationJob) {
 			replaceRow(f)
 			missing := f.TempDir()
 			f.refusal(missing, obsoleteRows)
@@ -60,7 +60,7 @@ func tableCases(r rows) map[string]func(*fixture) {
 			r.empty(f)
 			f.run(missing, has("b"))
 		},
-		"rewind": func(f *fixture) {
+		"rewind": func(f *destinationJob) {
 			dir := f.TempDir()
 			f.put(f.in, "a")
 			savepoint, err := f.await(f.start(dir), "a").StopWithSavepoint(f.Context(), f.TempDir())
@@ -76,13 +76,13 @@ func tableCases(r rows) map[string]func(*fixture) {
 			r.empty(f)
 			f.run(dir, has("a", "c"), rewind...)
 		},
-		"outdated directory": func(f *fixture) {
+		"outdated directory": func(f *destinationJob) {
 			_, backup := outdatedBackup(f)
 			refusal := f.refusal(backup, "empty the destination")
 			r.empty(f)
 			f.run(backup, has("a", "b"), f.advised(refusal)...)
 		},
-		"other writers": func(f *fixture) {
+		"other writers": func(f *destinationJob) {
 			dir := f.TempDir()
 			r.insert(f, "foreign")
 			f.put(f.in, "a")
@@ -90,7 +90,7 @@ func tableCases(r rows) map[string]func(*fixture) {
 			r.deleteOwn(f, "a", f.refusal(dir, obsoleteRows, runner.WithFresh()))
 			f.run(dir, has("a", "foreign"), runner.WithFresh())
 		},
-		"backfills": func(f *fixture) {
+		"backfills": func(f *destinationJob) {
 			f.bounded = true
 			dir := replaceRow(f)
 			f.refusal(dir, obsoleteRows, runner.WithFresh())

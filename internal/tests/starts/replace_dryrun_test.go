@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"context"
@@ -26,8 +26,8 @@ import (
 
 func dryRun(dir string) runner.Option { return runner.WithOption("execution.dry-run.dir", dir) }
 
-// tree lists the files and directories in dir with their times of modification.
-func tree(t *testing.T, dir string) (entries []string) {
+// directoryTree lists the files and directories in dir with their times of modification.
+func directoryTree(t *testing.T, dir string) (entries []string) {
 	t.Helper()
 	expect.NoError(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil {
@@ -38,8 +38,8 @@ func tree(t *testing.T, dir string) (entries []string) {
 	return entries
 }
 
-// lines returns the complete lines of a file, which need not exist.
-func lines(dir, name string) []string {
+// linesOfFile returns the complete lines of a file, which need not exist.
+func linesOfFile(dir, name string) []string {
 	data, _ := os.ReadFile(filepath.Join(dir, name))
 	all := strings.Split(string(data), "\n")
 	return all[:len(all)-1]
@@ -66,7 +66,7 @@ func TestDryRunWritesOnlyToItsDirectory(t *testing.T) {
 	expect.SkipWithoutLocks(t)
 	for _, backend := range []string{"heap", "lsm"} {
 		t.Run(backend, func(t *testing.T) {
-			f := newFixture(t, func(in stream.Stream[int]) stream.Stream[string] {
+			f := newMinuteJob(t, func(in stream.Stream[int]) stream.Stream[string] {
 				return hourly()(stream.AsyncMap(in, "check", func(ctx context.Context, minute int) (int, error) {
 					if minute == 80 && connector.IsDryRun(ctx) {
 						return 0, errors.New("refused in a dry run")
@@ -79,24 +79,24 @@ func TestDryRunWritesOnlyToItsDirectory(t *testing.T) {
 				runner.WithOption("state.backend.lsm.dir", filepath.Join(f.dir, "state")), runner.WithOption("bad-records.check.dir", filepath.Join(f.dir, "bad")),
 				runner.WithOption("execution.state-recovery.claim-mode", "claim"), runner.WithStandby(),
 			}
-			h := start(t, f.build, f.dir, &f.log, production...)
+			h := startWithRequestedCheckpoints(t, f.build, f.dir, &f.log, production...)
 			await(t, "the input", func() bool { return h.Status().RecordsIn == 2 })
 			expect.NoError(t, h.Stop(t.Context()))
-			before, dir := tree(t, f.dir), t.TempDir()
+			before, dir := directoryTree(t, f.dir), t.TempDir()
 
 			f.in.Push(80, 90)
 			f.in.End()
-			h = start(t, f.build, "test://bucket", &f.log, append(production, dryRun(dir), allowCalls, runner.WithStorage(&vanishing{Blobs: file.New(f.dir)}))...)
+			h = startWithRequestedCheckpoints(t, f.build, "test://bucket", &f.log, append(production, dryRun(dir), allowCalls, runner.WithStorage(&vanishing{Blobs: file.New(f.dir)}))...)
 			expect.NoError(t, h.Wait())
 			if n := h.Status().RecordsIn; n != 2 {
 				t.Errorf("the dry run has read %d records, want the 2 after the snapshot", n)
 			}
-			wantResults(t, lines(dir, "out.jsonl"), `{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=3"}`)
-			if bad := lines(dir, "check.bad-records.jsonl"); len(bad) != 1 || !strings.Contains(bad[0], "refused in a dry run") {
+			wantResults(t, linesOfFile(dir, "out.jsonl"), `{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=3"}`)
+			if bad := linesOfFile(dir, "check.bad-records.jsonl"); len(bad) != 1 || !strings.Contains(bad[0], "refused in a dry run") {
 				t.Errorf("bad records: %q", bad)
 			}
-			if after := tree(t, f.dir); !slices.Equal(after, before) || len(tree(t, dir)) != 3 {
-				t.Errorf("before:\n%s\nafter:\n%s\nresults:\n%s", before, after, tree(t, dir))
+			if after := directoryTree(t, f.dir); !slices.Equal(after, before) || len(directoryTree(t, dir)) != 3 {
+				t.Errorf("before:\n%s\nafter:\n%s\nresults:\n%s", before, after, directoryTree(t, dir))
 			}
 			wantResults(t, f.out.Values())
 			f.log.want(t, "its own functions still make their calls")
@@ -129,16 +129,16 @@ func TestDryRunDeliversNothing(t *testing.T) {
 
 func TestDryRunWithoutASnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, dir := newFixture(t, hourly(), 10, 70, 130), t.TempDir()
+		f, dir := newMinuteJob(t, hourly(), 10, 70, 130), t.TempDir()
 		h := f.start(dryRun(dir))
 		expect.Error(t, h.Wait(), "no snapshot to restore", "--fresh")
 		if s := h.Status(); s.State != "failed" {
 			t.Errorf("the job is %s", s.State)
 		}
 		expect.NoError(t, f.start(dryRun(dir), runner.WithFresh(), publishFrom(60)).Stop(t.Context()))
-		wantResults(t, lines(dir, "out.jsonl"), `{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=1"}`)
+		wantResults(t, linesOfFile(dir, "out.jsonl"), `{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=1"}`)
 		expect.Error(t, f.start(dryRun(dir), runner.WithFresh()).Wait(), "is not empty")
-		if files := tree(t, f.dir); len(files) != 1 {
+		if files := directoryTree(t, f.dir); len(files) != 1 {
 			t.Errorf("the checkpoint directory has %s", files)
 		}
 	})

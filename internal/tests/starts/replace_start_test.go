@@ -1,6 +1,6 @@
 //go:build long
 
-package replace
+package starts
 
 import (
 	"errors"
@@ -46,22 +46,22 @@ type copier struct {
 	*runner.Handle
 	t   *testing.T
 	out *collect.Sink[int]
-	log output
+	log jobLog
 	// The record 99 fails the job once, after a call of beforeFailure, unless that is nil.
 	beforeFailure func()
 	failed        atomic.Bool
 	probed, ended atomic.Bool
 }
 
-type input func(*stream.Job) stream.Stream[int]
+type minuteInput func(*stream.Job) stream.Stream[int]
 
-func from(id string, source *kafka.TopicSource[int]) input {
+func fromTopic(id string, source *kafka.TopicSource[int]) minuteInput {
 	return func(j *stream.Job) stream.Stream[int] { return stream.From(j, id, source) }
 }
 
 func newCopier(t *testing.T) *copier { return &copier{t: t, out: collect.New[int]()} }
 
-func (c *copier) start(in input, opts ...runner.Option) *copier {
+func (c *copier) start(in minuteInput, opts ...runner.Option) *copier {
 	c.t.Helper()
 	build := func(j *stream.Job) { stream.To(stream.TryMap(in(j), c.check), "out", c.out) }
 	log := slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -119,19 +119,7 @@ func numbers(from, to int) (all []int) {
 	return all
 }
 
-func checkpointsIn(dir string) runner.Option {
-	return runner.WithOption("execution.checkpointing.dir", dir)
-}
-
 var failsAsAWhole = runner.WithOption("jobmanager.execution.failover-strategy", "full")
-
-// rarely sets a pause with which the first periodic checkpoint comes after a whole interval.
-func rarely() []runner.Option {
-	return []runner.Option{
-		runner.WithOption("execution.checkpointing.interval", "1 h"),
-		runner.WithOption("execution.checkpointing.min-pause", "1 h"),
-	}
-}
 
 func TestFailureBeforeTheFirstCheckpointLosesNothingAfterLatest(t *testing.T) {
 	t.Parallel()
@@ -142,7 +130,7 @@ func TestFailureBeforeTheFirstCheckpointLosesNothingAfterLatest(t *testing.T) {
 			c.start = kafka.Latest()
 			c.put(old)
 			j := &copier{t: t, out: collect.NewExactlyOnce[int]()}
-			j.start(from("in", c.source()), append(rarely(), checkpointsIn(c.dir),
+			j.start(fromTopic("in", c.source()), append(rarely(), checkpointsIn(c.dir),
 				runner.WithOption("jobmanager.execution.failover-strategy", failover))...)
 			j.awaitReading(c)
 			c.put(numbers(0, 100)...)
@@ -167,7 +155,7 @@ func TestRestartWithoutCheckpointsKeepsTheStartAndAnotherRunDoesNot(t *testing.T
 			c := newCluster(t, kafkatest.Start(t).Addr())
 			c.start = start
 			c.put(old)
-			in, opts := from("in", c.source()), []runner.Option{failsAsAWhole}
+			in, opts := fromTopic("in", c.source()), []runner.Option{failsAsAWhole}
 			switch name {
 			case "hybrid":
 				chain := hybrid.Then(hybrid.New(c.source(kafka.Until(kafka.Earliest()))), c.source())
@@ -205,7 +193,7 @@ func TestRestartSurvivesTheDeletionOfItsStart(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	j.start(from("in", c.source()), failsAsAWhole).awaitReading(c)
+	j.start(fromTopic("in", c.source()), failsAsAWhole).awaitReading(c)
 	c.put(99)
 	await(t, "the record that has failed", func() bool { return slices.Contains(j.out.Values(), 99) })
 	j.stop()
@@ -215,7 +203,7 @@ func TestRestartSurvivesTheDeletionOfItsStart(t *testing.T) {
 func TestRequiredStateRefusesAnEmptyStart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, kafkatest.Start(t).Addr())
-	in, required := from("in", c.source()), runner.WithOption("execution.state-recovery.required", "true")
+	in, required := fromTopic("in", c.source()), runner.WithOption("execution.state-recovery.required", "true")
 	wantRefusal := func() {
 		t.Helper()
 		records, _ := filepath.Glob(filepath.Join(c.dir, "job", "ledger", "*"))
@@ -262,7 +250,7 @@ func TestPatternOnAnotherClusterWarns(t *testing.T) {
 		t.Helper()
 		source := kafka.Source("", codec.JSON[int](), kafka.Brokers(on.Broker), kafka.StartAt(on.start),
 			kafka.Pattern(c.In))
-		j := newCopier(t).start(from(id, source), append(opts, checkpointsIn(c.dir))...)
+		j := newCopier(t).start(fromTopic(id, source), append(opts, checkpointsIn(c.dir))...)
 		j.awaitReading(on)
 		if got := j.stop(); !slices.Equal(got, want) {
 			t.Errorf("the job has read %v, want %v", got, want)

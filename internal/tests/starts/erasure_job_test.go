@@ -1,6 +1,6 @@
 //go:build long
 
-package erasure
+package starts
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/funcsource"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -30,10 +31,10 @@ const (
 	lifetime    = 20 * time.Second
 )
 
-// change is a record. Without a Value, it removes.
-type change struct{ Key, State, Entry, Value string }
+// profileChange is a record. Without a Value, it removes.
+type profileChange struct{ Key, State, Entry, Value string }
 
-func (c change) key() string { return c.Key }
+func (c profileChange) key() string { return c.Key }
 
 type profile struct {
 	value, aging, unswept state.Value[string]
@@ -52,7 +53,7 @@ func newProfile(r *state.Registry) *profile {
 	}
 }
 
-func (p *profile) Process(_ *stream.Ctx[string, string], c change) error {
+func (p *profile) Process(_ *stream.Ctx[string, string], c profileChange) error {
 	switch c.State {
 	case "aging":
 		return errors.Join(p.aging.Set(c.Value), p.unswept.Set(c.Value), p.agingList.Add(c.Value), p.agingEntries.Put(c.Entry, c.Value))
@@ -94,33 +95,33 @@ var secrets = map[string]string{
 	"expired": secret(5), "expired in a large collection": secret(6),
 }
 
-// setting is a way to store state.
-type setting struct {
+// erasureSetting is a way to store state.
+type erasureSetting struct {
 	options     []string
 	parallelism int
 	keys        int
 }
 
-var settings = map[string]setting{
+var erasureSettings = map[string]erasureSetting{
 	"heap":          {[]string{"execution.checkpointing.incremental=true"}, 1, 20_000},
 	"lsm in memory": {[]string{"state.backend.type=lsm"}, 1, 2000},
 	"lsm on disk":   {[]string{"state.backend.type=lsm", "state.backend.lsm.memory=2mb"}, 1, 20_000},
 	"lsm parked":    {[]string{"state.backend.type=lsm", "state.backend.lsm.memory=2mb"}, 6, 20_000},
 }
 
-type job struct {
+type erasingJob struct {
 	t *testing.T
-	setting
+	erasureSetting
 	// dir has the directories checkpoints, copy and lsm.
 	dir    string
-	source *funcsource.Source[[]change]
+	source *funcsource.Source[[]profileChange]
 	*runner.Handle
 }
 
-// simulate runs a test on a simulated clock, with a started job that has stored the secrets.
-func simulate(t *testing.T, s setting, test func(*job)) {
+// simulateErasure runs a test on a simulated clock, with a started job that has stored the secrets.
+func simulateErasure(t *testing.T, s erasureSetting, test func(*erasingJob)) {
 	synctest.Test(t, func(t *testing.T) {
-		j := &job{t: t, setting: s, dir: t.TempDir()}
+		j := &erasingJob{t: t, erasureSetting: s, dir: t.TempDir()}
 		j.start()
 		defer func() {
 			j.Cancel()
@@ -131,14 +132,7 @@ func simulate(t *testing.T, s setting, test func(*job)) {
 	})
 }
 
-func (j *job) check(err error) {
-	j.t.Helper()
-	if err != nil {
-		j.t.Fatal(err)
-	}
-}
-
-func (j *job) start() {
+func (j *erasingJob) start() {
 	opts := []runner.Option{
 		runner.WithParallelism(j.parallelism), runner.WithLogger(slog.New(slog.DiscardHandler)),
 		runner.WithOption("restart-strategy.type", "none"),
@@ -154,45 +148,45 @@ func (j *job) start() {
 		key, value, _ := strings.Cut(o, "=")
 		opts = append(opts, runner.WithOption(key, value))
 	}
-	j.source = funcsource.New[[]change]()
+	j.source = funcsource.New[[]profileChange]()
 	var err error
 	j.Handle, err = runner.Start(j.t.Context(), "profiles", func(job *stream.Job) {
-		changes := stream.FlatMap(stream.From(job, "changes", j.source), func(all []change, emit func(change)) {
+		changes := stream.FlatMap(stream.From(job, "changes", j.source), func(all []profileChange, emit func(profileChange)) {
 			for _, c := range all {
 				emit(c)
 			}
 		})
-		stream.To(stream.Process(stream.KeyBy(changes, change.key), "profile", newProfile), "out", collect.New[string]())
+		stream.To(stream.Process(stream.KeyBy(changes, profileChange.key), "profile", newProfile), "out", collect.New[string]())
 	}, opts...)
-	j.check(err)
-	j.check(j.WaitRunning(j.t.Context()))
+	expect.NoError(j.t, err)
+	expect.NoError(j.t, j.WaitRunning(j.t.Context()))
 }
 
-func (j *job) stop() { j.check(j.Stop(j.t.Context())) }
+func (j *erasingJob) stop() { expect.NoError(j.t, j.Stop(j.t.Context())) }
 
 // send returns when a checkpoint has the changes.
-func (j *job) send(changes ...change) {
-	j.check(j.source.Send(j.t.Context(), changes))
+func (j *erasingJob) send(changes ...profileChange) {
+	expect.NoError(j.t, j.source.Send(j.t.Context(), changes))
 }
 
-func pass(d time.Duration) {
+func passTime(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
 
 // load stores the secrets, and then so many other keys that a small cache evicts them.
-func (j *job) load() {
-	changes := []change{
+func (j *erasingJob) load() {
+	changes := []profileChange{
 		{Key: "ann", Value: secrets["cleared"]}, {Key: "bob", Value: secrets["overwritten"]},
 		{"cat", "entries", "email", secrets["removed from a map"]}, {"cat", "entries", "plan", "free"},
 		{"dan", "entries", "email", secrets["removed from a large map"]},
 		{"eve", "aging", "email", secrets["expired"]}, {"fay", "aging", "email", secrets["expired in a large collection"]},
 	}
 	for i := range 4000 {
-		changes = append(changes, change{"dan", "entries", fmt.Sprint(i), "x"}, change{"fay", "aging", fmt.Sprint(i), "x"})
+		changes = append(changes, profileChange{"dan", "entries", fmt.Sprint(i), "x"}, profileChange{"fay", "aging", fmt.Sprint(i), "x"})
 	}
 	for i := range j.keys {
-		changes = append(changes, change{Key: fmt.Sprint(i), Value: filler(i)})
+		changes = append(changes, profileChange{Key: fmt.Sprint(i), Value: filler(i)})
 	}
 	j.send(changes...)
 	if found := j.find("checkpoints"); len(found) != len(secrets) {
@@ -201,9 +195,9 @@ func (j *job) load() {
 }
 
 // remove removes the secrets that do not expire, and waits until the others have expired.
-func (j *job) remove() {
-	j.send(change{Key: "ann"}, change{Key: "bob", Value: "new"}, change{"cat", "entries", "email", ""}, change{"dan", "entries", "email", ""})
-	pass(lifetime)
+func (j *erasingJob) remove() {
+	j.send(profileChange{Key: "ann"}, profileChange{Key: "bob", Value: "new"}, profileChange{"cat", "entries", "email", ""}, profileChange{"dan", "entries", "email", ""})
+	passTime(lifetime)
 }
 
 // unmasked returns the XOR of all bytes that are eight apart, which is the same with any localdisk.Mask.
@@ -216,9 +210,9 @@ func unmasked(data []byte) []byte {
 }
 
 // eachFile calls fn for the files below a directory of the job, once the job waits.
-func (j *job) eachFile(dir string, fn func(path string)) {
+func (j *erasingJob) eachFile(dir string, fn func(path string)) {
 	synctest.Wait()
-	j.check(filepath.WalkDir(filepath.Join(j.dir, dir), func(path string, e fs.DirEntry, err error) error {
+	expect.NoError(j.t, filepath.WalkDir(filepath.Join(j.dir, dir), func(path string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
 			fn(path)
 		}
@@ -227,11 +221,11 @@ func (j *job) eachFile(dir string, fn func(path string)) {
 }
 
 // find returns the files below a directory of the job that hold each secret.
-func (j *job) find(dir string) map[string][]string {
+func (j *erasingJob) find(dir string) map[string][]string {
 	found := map[string][]string{}
 	j.eachFile(dir, func(path string) {
 		data, err := os.ReadFile(path)
-		j.check(err)
+		expect.NoError(j.t, err)
 		data = unmasked(data)
 		for name, secret := range secrets {
 			if bytes.Contains(data, unmasked([]byte(secret))) {
@@ -242,7 +236,7 @@ func (j *job) find(dir string) map[string][]string {
 	return found
 }
 
-func (j *job) requireErased(dir string) {
+func (j *erasingJob) requireErased(dir string) {
 	j.t.Helper()
 	for name, files := range j.find(dir) {
 		j.t.Errorf("the value that was %s is still in %v", name, files)
@@ -250,11 +244,11 @@ func (j *job) requireErased(dir string) {
 }
 
 // requireIntact restarts the job, and checks the state that was not removed.
-func (j *job) requireIntact() {
+func (j *erasingJob) requireIntact() {
 	j.t.Helper()
 	j.stop()
 	j.start()
-	pass(interval) // Reads wait for the backlog.
+	passTime(interval) // Reads wait for the backlog.
 	want := map[string]string{"ann": "", "bob": "new"}
 	for i := 0; i < j.keys; i += 97 {
 		want[fmt.Sprint(i)] = filler(i)

@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"maps"
@@ -16,13 +16,13 @@ import (
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	cases := maps.Clone(streamCases)
-	cases["one note for each lineage"] = func(f *fixture) {
+	cases["one note for each lineage"] = func(f *destinationJob) {
 		outdatedBackup(f)
 		if notes, _ := filepath.Glob(filepath.Join(f.out, "_weir", "_commits", "out", "*")); len(notes) != 1 {
 			f.Errorf("the notes are %q, want one", notes)
 		}
 	}
-	runCases(t, cases, inProcessBroker, func(f *fixture) {
+	runDestinationCases(t, cases, inProcessBroker, func(f *destinationJob) {
 		f.out = f.TempDir()
 		f.build = func(j *stream.Job) {
 			stream.To(f.source(j), "out", filesink.New[string](filesink.Local(f.out), filesink.Lines()))

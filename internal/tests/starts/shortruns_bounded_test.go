@@ -1,6 +1,6 @@
 //go:build long
 
-package shortruns
+package starts
 
 import (
 	"fmt"
@@ -17,31 +17,31 @@ import (
 func TestCheckpointsStayBoundedThrough30Runs(t *testing.T) {
 	const runs, lasts = 30, 8 * time.Millisecond
 	with := func(names ...string) operatorOf { return functionIn(0, func(int64) []string { return names }) }
-	always := func(rec) bool { return true }
-	var input [][]rec
+	always := func(runRecord) bool { return true }
+	var input [][]runRecord
 	for run := range int64(runs) {
-		input = append(input, records(run, run%5*50, 50, 4500))
+		input = append(input, runRecords(run, run%5*50, 50, 4500))
 	}
 	for name, add := range map[string]operatorOf{
 		"values": with("value-ttl", "reducing", "aggregating", "timers"),
 		"list":   with("list"),
 		"map":    with("map"),
 		"raw":    with("value", "raw"),
-		"join": func(in stream.Keyed[int64, rec]) stream.Stream[string] {
-			return stream.IntervalJoin(stream.Connect(in, in), "op", time.Millisecond, lasts, func(a, b rec) string {
+		"join": func(in stream.Keyed[int64, runRecord]) stream.Stream[string] {
+			return stream.IntervalJoin(stream.Connect(in, in), "op", time.Millisecond, lasts, func(a, b runRecord) string {
 				return fmt.Sprint(digest(a.Data), digest(b.Data))
 			})
 		},
-		"window": func(in stream.Keyed[int64, rec]) stream.Stream[string] {
-			first := func(_ int64, _ window.Span, all []rec, emit func(string)) error {
+		"window": func(in stream.Keyed[int64, runRecord]) stream.Stream[string] {
+			first := func(_ int64, _ window.Span, all []runRecord, emit func(string)) error {
 				emit(fmt.Sprint(len(all), digest(all[0].Data)))
 				return nil
 			}
 			return stream.Apply(in, "op", window.Sliding(lasts, time.Millisecond), first)
 		},
-		"pattern": func(in stream.Keyed[int64, rec]) stream.Stream[string] {
+		"pattern": func(in stream.Keyed[int64, runRecord]) stream.Stream[string] {
 			pair := pattern.Begin("a", always).Next("b", always).Within(lasts)
-			return stream.Match(in, "op", pair, func(_ int64, m pattern.Match[rec]) string {
+			return stream.Match(in, "op", pair, func(_ int64, m pattern.Match[runRecord]) string {
 				return fmt.Sprint(digest(m.Records[0].Value.Data))
 			})
 		},
@@ -52,7 +52,7 @@ func TestCheckpointsStayBoundedThrough30Runs(t *testing.T) {
 			}
 			t.Run(name+" on "+backend, func(t *testing.T) {
 				t.Parallel()
-				s := newSeries(t, memory, input)
+				s := newRunSeries(t, memory, input)
 				var most int64
 				for run := range int64(runs) {
 					if now := s.runThrough(run, add); now.subtasks[0].Native == nil {
@@ -60,7 +60,7 @@ func TestCheckpointsStayBoundedThrough30Runs(t *testing.T) {
 					}
 				}
 				s.compareWithOneRun(add)
-				state := newSeries(t, 0, input).runThrough(runs-1, add).bytes()
+				state := newRunSeries(t, 0, input).runThrough(runs-1, add).bytes()
 				if most > 4*state {
 					t.Errorf("a checkpoint has %.1f times the size of the state", float64(most)/float64(state))
 				}

@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"context"
@@ -19,12 +19,12 @@ import (
 	"github.com/weirstream/weir/table"
 )
 
-type row struct{ Name string }
+type nameRow struct{ Name string }
 
-func toRow(name string) row { return row{name} }
+func toRow(name string) nameRow { return nameRow{name} }
 
-// useSchema gives the fixture a new schema with the tables one and two, and returns the option that connects to it.
-func useSchema(f *fixture, columns string) postgres.Option {
+// useSchema gives the job a new schema with the tables one and two, and returns the option that connects to it.
+func useSchema(f *destinationJob, columns string) postgres.Option {
 	dir := os.Getenv("WEIR_POSTGRES")
 	if dir == "" {
 		f.Skip("WEIR_POSTGRES is not set: no real server")
@@ -58,20 +58,20 @@ func useSchema(f *fixture, columns string) postgres.Option {
 func TestRealPostgres(t *testing.T) {
 	t.Parallel()
 	cases := maps.Clone(streamCases)
-	cases["another table"] = func(f *fixture) {
+	cases["another table"] = func(f *destinationJob) {
 		f.put(f.in, "a")
 		f.run(f.TempDir(), has("a"))
 		f.out = "two"
 		f.exec("INSERT INTO two VALUES ('foreign')")
 		f.run(f.TempDir(), has("a", "foreign"))
 	}
-	cases["emptied table"] = func(f *fixture) {
+	cases["emptied table"] = func(f *destinationJob) {
 		f.put(f.in, "a")
 		f.run(f.TempDir(), has("a"))
 		f.exec("DELETE FROM one")
 		f.run(f.TempDir(), has("a"))
 	}
-	cases["no target rows, as up to 0e1bc81a"] = func(f *fixture) {
+	cases["no target rows, as up to 0e1bc81a"] = func(f *destinationJob) {
 		dir := f.TempDir()
 		f.put(f.in, "a")
 		f.run(dir, has("a"))
@@ -80,20 +80,20 @@ func TestRealPostgres(t *testing.T) {
 		f.put(f.in, "b")
 		f.run(dir, has("a", "b"))
 	}
-	for name, write := range map[string]func(rows stream.Stream[row], table string, url postgres.Option){
-		"write-ahead": func(rows stream.Stream[row], table string, url postgres.Option) {
-			stream.To(rows, "out", postgres.Sink[row](table, url))
+	for name, write := range map[string]func(rows stream.Stream[nameRow], table string, url postgres.Option){
+		"write-ahead": func(rows stream.Stream[nameRow], table string, url postgres.Option) {
+			stream.To(rows, "out", postgres.Sink[nameRow](table, url))
 		},
-		"two-phase": func(rows stream.Stream[row], table string, url postgres.Option) {
-			stream.To(rows, "out", postgres.TwoPhaseSink[row](table, url))
+		"two-phase": func(rows stream.Stream[nameRow], table string, url postgres.Option) {
+			stream.To(rows, "out", postgres.TwoPhaseSink[nameRow](table, url))
 		},
-		"multi": func(rows stream.Stream[row], table string, url postgres.Option) {
-			target := postgres.InsertInto(table, func(r row, emit func(row)) { emit(r) })
-			stream.To(rows, "out", postgres.MultiSink([]postgres.Target[row]{target}, url))
+		"multi": func(rows stream.Stream[nameRow], table string, url postgres.Option) {
+			target := postgres.InsertInto(table, func(r nameRow, emit func(nameRow)) { emit(r) })
+			stream.To(rows, "out", postgres.MultiSink([]postgres.Target[nameRow]{target}, url))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runCases(t, cases, inProcessBroker, func(f *fixture) {
+			runDestinationCases(t, cases, inProcessBroker, func(f *destinationJob) {
 				url := useSchema(f, "name text")
 				f.build = func(j *stream.Job) { write(stream.Map(f.source(j), toRow), f.out, url) }
 			})
@@ -103,20 +103,20 @@ func TestRealPostgres(t *testing.T) {
 
 func TestRealPostgresTable(t *testing.T) {
 	t.Parallel()
-	cases := tableCases(rows{
-		empty:  func(f *fixture) { f.exec("TRUNCATE one") },
-		insert: func(f *fixture, key string) { f.exec("INSERT INTO one VALUES ('" + key + "', '" + key + "')") },
-		deleteOwn: func(f *fixture, key, refusal string) {
+	cases := tableCases(tableRows{
+		empty:  func(f *destinationJob) { f.exec("TRUNCATE one") },
+		insert: func(f *destinationJob, key string) { f.exec("INSERT INTO one VALUES ('" + key + "', '" + key + "')") },
+		deleteOwn: func(f *destinationJob, key, refusal string) {
 			f.exec("DELETE FROM one WHERE key = '" + key + "'")
 			f.exec(regexp.MustCompile(`UPDATE .*\)`).FindString(refusal))
 		},
 	})
-	runCases(t, cases, inProcessBroker, func(f *fixture) {
+	runDestinationCases(t, cases, inProcessBroker, func(f *destinationJob) {
 		url := useSchema(f, "key text PRIMARY KEY, name text")
 		f.in = f.newTopic("compact")
 		f.build = func(j *stream.Job) {
-			rows := table.Map(f.table(j), func(_, name string) row { return row{name} })
-			table.To(rows, "out", postgres.TableSink[string, row](f.out, url))
+			rows := table.Map(f.table(j), func(_, name string) nameRow { return nameRow{name} })
+			table.To(rows, "out", postgres.TableSink[string, nameRow](f.out, url))
 		}
 	})
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"context"
@@ -25,7 +25,7 @@ import (
 const pollInterval = 20 * time.Millisecond
 
 // records returns the committed records of a topic.
-func (f *fixture) records(topic string) (records []*kgo.Record) {
+func (f *destinationJob) records(topic string) (records []*kgo.Record) {
 	ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
 	defer cancel()
 	backoff.Sleep(ctx, pollInterval) // Each call opens a client, and callers poll.
@@ -51,13 +51,13 @@ func (f *fixture) records(topic string) (records []*kgo.Record) {
 }
 
 // offsets returns the first and the last stable offset of a topic.
-func (f *fixture) offsets(topic string) (first, end int64) {
+func (f *destinationJob) offsets(topic string) (first, end int64) {
 	starts, _ := f.admin.ListStartOffsets(f.Context(), topic) // A real broker may not know a new topic yet.
 	ends, _ := f.admin.ListCommittedOffsets(f.Context(), topic)
 	return max(starts[topic][0].Offset, 0), max(ends[topic][0].Offset, 0)
 }
 
-func (f *fixture) deleteRecords(topic string) {
+func (f *destinationJob) deleteRecords(topic string) {
 	var all kadm.Offsets
 	_, end := f.offsets(topic)
 	all.AddOffset(topic, 0, end, -1)
@@ -67,7 +67,7 @@ func (f *fixture) deleteRecords(topic string) {
 }
 
 // toTopic makes a new topic the destination.
-func toTopic(f *fixture, writeAhead bool) (topic string) {
+func toTopic(f *destinationJob, writeAhead bool) (topic string) {
 	topic = f.newTopic("delete")
 	f.build = func(j *stream.Job) {
 		if writeAhead {
@@ -87,20 +87,20 @@ func toTopic(f *fixture, writeAhead bool) (topic string) {
 
 func testTopic(t *testing.T, writeAhead bool) {
 	cases := maps.Clone(streamCases)
-	cases["another topic"] = func(f *fixture) {
+	cases["another topic"] = func(f *destinationJob) {
 		f.put(f.in, "a")
 		f.run(f.TempDir(), has("a"))
 		f.put(toTopic(f, writeAhead), "foreign")
 		f.run(f.TempDir(), has("a", "foreign"))
 	}
-	cases["emptied topic"] = func(f *fixture) {
+	cases["emptied topic"] = func(f *destinationJob) {
 		topic := toTopic(f, writeAhead)
 		f.put(f.in, "a")
 		f.run(f.TempDir(), has("a"))
 		f.deleteRecords(topic)
 		f.run(f.TempDir(), has("a"))
 	}
-	cases["many markers of other jobs"] = func(f *fixture) {
+	cases["many markers of other jobs"] = func(f *destinationJob) {
 		_, backup := outdatedBackup(f)
 		var others []*kgo.Record
 		for range 3000 {
@@ -109,8 +109,8 @@ func testTopic(t *testing.T, writeAhead bool) {
 		f.must(f.client.ProduceSync(f.Context(), others...).FirstErr())
 		f.refusal(backup, unknownOutput)
 	}
-	onBrokers(t, func(t *testing.T, broker func(*testing.T) string) {
-		runCases(t, cases, broker, func(f *fixture) { toTopic(f, writeAhead) })
+	onBrokers(t, inProcessBroker, func(t *testing.T, broker func(*testing.T) string) {
+		runDestinationCases(t, cases, broker, func(f *destinationJob) { toTopic(f, writeAhead) })
 	})
 }
 
@@ -119,16 +119,16 @@ func TestKafkaWriteAhead(t *testing.T)  { testTopic(t, true) }
 
 func TestStartsThatDoNotDependOnTheSink(t *testing.T) {
 	t.Parallel()
-	runCases(t, engineCases, inProcessBroker, func(f *fixture) { toTopic(f, false) })
+	runDestinationCases(t, engineCases, inProcessBroker, func(f *destinationJob) { toTopic(f, false) })
 }
 
 func testTableTopic(t *testing.T, writeAhead bool) {
-	cases := tableCases(rows{
-		empty:     func(f *fixture) { f.deleteRecords(f.out) },
-		insert:    func(f *fixture, key string) { f.put(f.out, key) },
-		deleteOwn: func(f *fixture, key, _ string) { f.putTombstone(f.out, key) },
+	cases := tableCases(tableRows{
+		empty:     func(f *destinationJob) { f.deleteRecords(f.out) },
+		insert:    func(f *destinationJob, key string) { f.put(f.out, key) },
+		deleteOwn: func(f *destinationJob, key, _ string) { f.putTombstone(f.out, key) },
 	})
-	cases["another job's table"] = func(f *fixture) {
+	cases["another job's table"] = func(f *destinationJob) {
 		f.put(f.in, "a")
 		f.run(f.TempDir(), has("a"))
 		f.name, f.in = f.name+"-other", f.newTopic("compact")
@@ -140,7 +140,7 @@ func testTableTopic(t *testing.T, writeAhead bool) {
 		f.sink = "other"
 		f.run(dir, has("a", "b"), runner.WithFreshAgain(2))
 	}
-	cases["two destinations"] = func(f *fixture) {
+	cases["two destinations"] = func(f *destinationJob) {
 		first, second := f.newTopic("compact"), f.out
 		f.build = func(j *stream.Job) {
 			rows := f.table(j)
@@ -153,8 +153,8 @@ func testTableTopic(t *testing.T, writeAhead bool) {
 		refusal := f.refusal(dir, "refills no destination", runner.WithFresh())
 		expect.Error(f.T, errors.New(refusal), first, second)
 	}
-	onBrokers(t, func(t *testing.T, broker func(*testing.T) string) {
-		runCases(t, cases, broker, func(f *fixture) {
+	onBrokers(t, inProcessBroker, func(t *testing.T, broker func(*testing.T) string) {
+		runDestinationCases(t, cases, broker, func(f *destinationJob) {
 			// Kafka deletes no records on request in a topic that is only compacted.
 			f.in, f.out = f.newTopic("compact"), f.newTopic("compact,delete")
 			f.build = func(j *stream.Job) {

@@ -1,6 +1,6 @@
 //go:build long
 
-package destinations
+package starts
 
 import (
 	"context"
@@ -15,20 +15,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// memory is a user's write-ahead destination.
-type memory struct {
+// memoryPublisher is a user's write-ahead destination.
+type memoryPublisher struct {
 	mu      sync.Mutex
 	values  []string
 	markers map[writeahead.Key]writeahead.Marker
 }
 
-func (m *memory) Marker(_ context.Context, key writeahead.Key) (writeahead.Marker, error) {
+func (m *memoryPublisher) Marker(_ context.Context, key writeahead.Key) (writeahead.Marker, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.markers[key], nil
 }
 
-func (m *memory) Publish(ctx context.Context, b *writeahead.Batch[string]) error {
+func (m *memoryPublisher) Publish(ctx context.Context, b *writeahead.Batch[string]) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.markers[b.Key] != b.Previous {
@@ -45,9 +45,9 @@ func (m *memory) Publish(ctx context.Context, b *writeahead.Batch[string]) error
 	return err
 }
 
-func (m *memory) Close() error { return nil }
+func (m *memoryPublisher) Close() error { return nil }
 
-func (m *memory) read() []string {
+func (m *memoryPublisher) read() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.values)
@@ -55,12 +55,12 @@ func (m *memory) read() []string {
 
 func TestPublisherOfAUser(t *testing.T) {
 	t.Parallel()
-	cases := map[string]func(*fixture){}
+	cases := map[string]func(*destinationJob){}
 	for _, name := range []string{"backup at another path", "backup at the same path"} {
 		cases[name] = streamCases[name]
 	}
-	runCases(t, cases, inProcessBroker, func(f *fixture) {
-		m := &memory{markers: map[writeahead.Key]writeahead.Marker{}}
+	runDestinationCases(t, cases, inProcessBroker, func(f *destinationJob) {
+		m := &memoryPublisher{markers: map[writeahead.Key]writeahead.Marker{}}
 		open := func(context.Context, connector.CommitterContext) (writeahead.Publisher[string], error) { return m, nil }
 		f.build = func(j *stream.Job) { stream.To(f.source(j), "out", writeahead.New(codec.String(), open)) }
 		f.read = m.read

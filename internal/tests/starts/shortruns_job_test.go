@@ -1,6 +1,6 @@
 //go:build long
 
-package shortruns
+package starts
 
 import (
 	"errors"
@@ -20,42 +20,36 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/host/local"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// rec has the number of its run as its event time.
-type rec struct {
+// runRecord has the number of its run as its event time.
+type runRecord struct {
 	Key, Run int64
 	Data     []byte
 }
 
-// records returns the records of a run for n keys from first on. Their data cannot be compressed.
-func records(run, first, n, size int64) (all []rec) {
+// runRecords returns the records of a run for n keys from first on. Their data cannot be compressed.
+func runRecords(run, first, n, size int64) (all []runRecord) {
 	random := rand.NewChaCha8([32]byte{byte(run)})
 	for key := first; key < first+n; key++ {
 		data := make([]byte, size)
 		_, _ = random.Read(data)
-		all = append(all, rec{key, run, data})
+		all = append(all, runRecord{key, run, data})
 	}
 	return all
 }
 
-// An update changes one state, and returns a digest of its content.
-type update func(rec) (int64, error)
+// A stateUpdate changes one state, and returns a digest of its content.
+type stateUpdate func(runRecord) (int64, error)
 
 func digest(data []byte) int64 { return int64(crc32.ChecksumIEEE(data)) }
 
-// declare declares a state whose name begins with its kind, and ends with "ttl" if it has a time to live.
-func declare(reg *state.Registry, name string) update {
+// declareState declares a state whose name begins with its kind, and ends with "ttl" if it has a time to live.
+func declareState(reg *state.Registry, name string) stateUpdate {
 	var opts []state.Option
 	if strings.HasSuffix(name, "ttl") {
 		opts = append(opts, state.TTL(100*365*24*time.Hour))
@@ -63,13 +57,13 @@ func declare(reg *state.Registry, name string) update {
 	switch kind, _, _ := strings.Cut(name, "-"); kind {
 	case "value":
 		s := state.ValueIn[[]byte](reg, name, opts...)
-		return func(r rec) (int64, error) {
+		return func(r runRecord) (int64, error) {
 			old, err := s.Get()
 			return digest(old), errors.Join(err, s.Set(r.Data))
 		}
 	case "list":
 		s := state.ListIn[[]byte](reg, name, opts...)
-		return func(r rec) (sum int64, _ error) {
+		return func(r runRecord) (sum int64, _ error) {
 			for data := range s.All() {
 				sum = 31*sum + digest(data)
 			}
@@ -77,7 +71,7 @@ func declare(reg *state.Registry, name string) update {
 		}
 	case "map":
 		s := state.MapIn[int64, []byte](reg, name, opts...)
-		return func(r rec) (sum int64, _ error) {
+		return func(r runRecord) (sum int64, _ error) {
 			for _, data := range s.All() {
 				sum += digest(data)
 			}
@@ -85,22 +79,22 @@ func declare(reg *state.Registry, name string) update {
 		}
 	case "reducing":
 		s := state.ReducingIn(reg, name, func(a, b int64) int64 { return a + b }, opts...)
-		return func(r rec) (int64, error) {
+		return func(r runRecord) (int64, error) {
 			sum, err := s.Get()
 			return sum, errors.Join(err, s.Add(digest(r.Data)+digest([]byte(name))))
 		}
 	case "aggregating":
 		s := state.AggregatingIn(reg, name, agg.Sum(digest), opts...)
-		return func(r rec) (int64, error) {
+		return func(r runRecord) (int64, error) {
 			sum, _, err := s.Get()
 			return sum, errors.Join(err, s.Add(r.Data))
 		}
 	case "timers":
 		s := state.EventTimers(reg)
-		return func(r rec) (int64, error) { return 0, s.SetMillis(r.Run + 3 + r.Key*r.Key) }
+		return func(r runRecord) (int64, error) { return 0, s.SetMillis(r.Run + 3 + r.Key*r.Key) }
 	case "raw":
 		s := state.KeyedRawIn(reg, name)
-		return func(r rec) (int64, error) {
+		return func(r runRecord) (int64, error) {
 			group, err := s.Group()
 			return 0, errors.Join(err, s.Write(group, func(w io.Writer) error {
 				_, err := w.Write(r.Data)
@@ -111,13 +105,13 @@ func declare(reg *state.Registry, name string) update {
 	panic("unknown kind of state: " + name)
 }
 
-// function updates the states that used lists for the run of a record.
-type function struct {
-	states map[string]update
+// statesFunction updates the states that used lists for the run of a record.
+type statesFunction struct {
+	states map[string]stateUpdate
 	used   func(run int64) []string
 }
 
-func (f *function) Process(ctx *stream.Ctx[int64, string], r rec) error {
+func (f *statesFunction) Process(ctx *stream.Ctx[int64, string], r runRecord) error {
 	for _, name := range f.used(r.Run) {
 		sum, err := f.states[name](r)
 		if err != nil {
@@ -128,48 +122,48 @@ func (f *function) Process(ctx *stream.Ctx[int64, string], r rec) error {
 	return nil
 }
 
-func (f *function) OnTimer(ctx *stream.Ctx[int64, string], at time.Time) error {
+func (f *statesFunction) OnTimer(ctx *stream.Ctx[int64, string], at time.Time) error {
 	ctx.Emit(fmt.Sprint("timer ", ctx.Key(), at.UnixMilli()))
 	return nil
 }
 
 // An operatorOf adds the operator "op".
-type operatorOf func(stream.Keyed[int64, rec]) stream.Stream[string]
+type operatorOf func(stream.Keyed[int64, runRecord]) stream.Stream[string]
 
 // functionIn returns the function as it is in a run.
 func functionIn(run int64, used func(run int64) []string) operatorOf {
-	return func(in stream.Keyed[int64, rec]) stream.Stream[string] {
-		return stream.Process(in, "op", func(reg *state.Registry) *function {
-			f := &function{map[string]update{}, used}
+	return func(in stream.Keyed[int64, runRecord]) stream.Stream[string] {
+		return stream.Process(in, "op", func(reg *state.Registry) *statesFunction {
+			f := &statesFunction{map[string]stateUpdate{}, used}
 			for _, name := range used(run) {
-				f.states[name] = declare(reg, name)
+				f.states[name] = declareState(reg, name)
 			}
 			return f
 		})
 	}
 }
 
-// series is a job whose runs each read their part of the input, and take one checkpoint.
-type series struct {
+// runSeries is a job whose runs each read their part of the input, and take one checkpoint.
+type runSeries struct {
 	t       *testing.T
 	options local.Options
-	input   [][]rec
+	input   [][]runRecord
 	results []string
 }
 
-// newSeries returns a series on lsm with an amount of memory, or on heap if that is 0.
-func newSeries(t *testing.T, memory int64, input [][]rec) *series {
+// newRunSeries returns a series on lsm with an amount of memory, or on heap if that is 0.
+func newRunSeries(t *testing.T, memory int64, input [][]runRecord) *runSeries {
 	o := local.Options{StateBackend: local.Heap, Parallelism: 1, MaxParallelism: 16, Restart: checkpoint.None{}}
 	o.Checkpoint = checkpoint.Options{Dir: t.TempDir(), Interval: time.Hour, Incremental: true, Retained: 1}
 	if memory > 0 {
 		o.StateBackend, o.LSMMemory, o.LSMDir = local.LSM, memory, t.TempDir()
 	}
-	return &series{t: t, options: o, input: input}
+	return &runSeries{t: t, options: o, input: input}
 }
 
 // job returns a job that waits at end after the input of a run.
-func (s *series) job(last int64, add operatorOf, out *collect.Sink[string]) (job *local.Job, end *jobtest.Gate) {
-	var items []jobtest.Item[rec]
+func (s *runSeries) job(last int64, add operatorOf, out *collect.Sink[string]) (job *local.Job, end *jobtest.Gate) {
+	var items []jobtest.Item[runRecord]
 	for run, part := range s.input[:last+1] {
 		for _, r := range part {
 			items = append(items, jobtest.R(r, r.Run))
@@ -178,16 +172,16 @@ func (s *series) job(last int64, add operatorOf, out *collect.Sink[string]) (job
 		if int64(run) < last {
 			end.Open()
 		}
-		items = append(items, jobtest.WM[rec](int64(run)), jobtest.Hold[rec](end))
+		items = append(items, jobtest.WM[runRecord](int64(run)), jobtest.Hold[runRecord](end))
 	}
 	job = jobtest.Job(s.t, s.options, func(j *stream.Job) {
-		stream.To(add(stream.KeyBy(jobtest.Script(j, "in", items...), func(r rec) int64 { return r.Key })), "out", out)
+		stream.To(add(stream.KeyBy(jobtest.Script(j, "in", items...), func(r runRecord) int64 { return r.Key })), "out", out)
 	})
 	return job, end
 }
 
 // runThrough runs the job until it has read the input of a run, and returns its final snapshot.
-func (s *series) runThrough(last int64, add operatorOf) stored {
+func (s *runSeries) runThrough(last int64, add operatorOf) storedFiles {
 	t := s.t
 	t.Helper()
 	out := collect.New[string]()
@@ -200,47 +194,47 @@ func (s *series) runThrough(last int64, add operatorOf) stored {
 		t.Fatalf("run %d has ended early: %v", last, err)
 	}
 	job.Suspend()
-	check(t, <-done)
+	expect.NoError(t, <-done)
 	s.results = append(s.results, out.Values()...)
 	return s.newest()
 }
 
 // finish runs the job to the end of its input. Only then are the results complete: the barrier of a suspension can
 // interrupt the firing of timers, and the next run fires the rest.
-func (s *series) finish(add operatorOf) {
+func (s *runSeries) finish(add operatorOf) {
 	s.t.Helper()
 	out := collect.New[string]()
 	job, end := s.job(int64(len(s.input)-1), add, out)
 	end.Open()
-	check(s.t, job.Run(s.t.Context()))
+	expect.NoError(s.t, job.Run(s.t.Context()))
 	s.results = append(s.results, out.Values()...)
 }
 
-// stored is the state of the operator in a checkpoint.
-type stored struct {
+// storedFiles is the state of the operator in a checkpoint.
+type storedFiles struct {
 	subtasks []snapshot.Subtask
 	files    []snapshot.File
 }
 
-func (s *series) newest() stored {
+func (s *runSeries) newest() storedFiles {
 	paths, err := filepath.Glob(filepath.Join(s.options.Checkpoint.Dir, "test", "chk-*", "_metadata"))
-	check(s.t, err)
+	expect.NoError(s.t, err)
 	newest := new(snapshot.Metadata)
 	for _, path := range paths {
 		data, err := os.ReadFile(path)
-		check(s.t, err)
+		expect.NoError(s.t, err)
 		m, err := snapshot.DecodeMetadata(data)
-		check(s.t, err)
+		expect.NoError(s.t, err)
 		if m.ID > newest.ID {
 			newest = m
 		}
 	}
 	op := slices.IndexFunc(newest.Operators, func(op snapshot.Operator) bool { return op.ID == "op" })
-	return stored{newest.Operators[op].Subtasks, newest.Files}
+	return storedFiles{newest.Operators[op].Subtasks, newest.Files}
 }
 
 // bytesBeyond returns the size of the files that another checkpoint does not have.
-func (s stored) bytesBeyond(other stored) (n int64) {
+func (s storedFiles) bytesBeyond(other storedFiles) (n int64) {
 	for _, f := range s.files {
 		if !slices.Contains(other.files, f) {
 			n += f.Size
@@ -249,12 +243,12 @@ func (s stored) bytesBeyond(other stored) (n int64) {
 	return n
 }
 
-func (s stored) bytes() int64 { return s.bytesBeyond(stored{}) }
+func (s storedFiles) bytes() int64 { return s.bytesBeyond(storedFiles{}) }
 
 // compareWithOneRun finishes the job, and compares its results with those of a job in memory without restarts.
-func (s *series) compareWithOneRun(add operatorOf) {
+func (s *runSeries) compareWithOneRun(add operatorOf) {
 	s.t.Helper()
-	want := newSeries(s.t, 0, s.input)
+	want := newRunSeries(s.t, 0, s.input)
 	want.finish(add)
 	s.finish(add)
 	slices.Sort(want.results)
