@@ -1,6 +1,6 @@
 //go:build long
 
-package warnings
+package reports
 
 import (
 	"slices"
@@ -33,7 +33,7 @@ func (b *blocklist) ProcessBroadcast(_ *stream.Ctx[stream.NoKey, event], e event
 	return b.blocked.Put(e.Key, true)
 }
 
-func check(payments, rules events, id string, states ...string) events {
+func checkPayments(payments, rules events, id string, states ...string) events {
 	both := stream.Connect(payments, stream.Broadcast(rules))
 	return stream.BroadcastProcess(both, id, func(r *state.Registry) *blocklist {
 		b := new(blocklist)
@@ -55,7 +55,7 @@ func TestNewBroadcastStateIsReported(t *testing.T) {
 	}
 	path := jobtest.StopAtGate(t, local.Options{Parallelism: 2}, gate, func(j *stream.Job) {
 		payments, rules := sources(j, "rules")
-		discard(check(payments, rules, "old", "blocked"))
+		discard(checkPayments(payments, rules, "old", "blocked"), "out")
 	})
 	gate.Open()
 
@@ -76,11 +76,11 @@ func TestNewBroadcastStateIsReported(t *testing.T) {
 			build := func(j *stream.Job) events {
 				payments, rules := sources(j, c.rules)
 				if c.function != "old" {
-					stream.To(check(payments, rules, "old", "blocked"), "old-out", connector.Discard[event]())
+					stream.To(checkPayments(payments, rules, "old", "blocked"), "old-out", connector.Discard[event]())
 				}
-				return check(payments, rules, c.function, c.states...)
+				return checkPayments(payments, rules, c.function, c.states...)
 			}
-			passed, warnings := finish(t, build, runner.WithRestore(path),
+			passed, warnings := runToEnd(t, build, runner.WithRestore(path),
 				runner.WithOption("execution.state-recovery.ignore-unclaimed-state", "true"))
 			if !slices.Equal(passed, c.passed) {
 				t.Errorf("%v have passed, want %v", passed, c.passed)
@@ -94,7 +94,7 @@ func TestNewBroadcastStateIsReported(t *testing.T) {
 			wantWarning(t, warnings, "results are incomplete", c.want, `already read from source "rules"`, "a new id")
 
 			j := stream.NewJob("test")
-			discard(build(j))
+			discard(build(j), "out")
 			g, err := j.Build()
 			expect.NoError(t, err)
 			found, err := local.CheckRestore(t.Context(), g, local.Options{RestorePath: path, AllowNonRestoredState: true})

@@ -1,6 +1,6 @@
 //go:build long
 
-package reasons
+package reports
 
 import (
 	"context"
@@ -32,12 +32,12 @@ import (
 // inputSize is the number of records of an input that ends.
 const inputSize = 20
 
-// generate is the input of all cases: one key, a second between records, and every fifth record back at the start.
-func generate(i int64) event {
+// reasonEvent is the input of all cases: one key, a second between records, and every fifth record back at the start.
+func reasonEvent(i int64) event {
 	if i%5 == 4 {
-		return event{"a", 0}
+		return event{Key: "a", At: 0}
 	}
-	return event{"a", i}
+	return event{Key: "a", At: i}
 }
 
 // reasonCase makes records of one reason.
@@ -56,59 +56,58 @@ var (
 	sideTag     = stream.NewTag[event]("side")
 	failuresTag = stream.NewTag[stream.AsyncFailure[event]]("failures")
 	shedTag     = stream.NewTag[pattern.Match[event]]("shed")
-	errBad      = errors.New("bad record")
 )
 
-var cases = map[health.Reason]reasonCase{
-	health.Late: {want: 4, add: func(in events, id string) { sum(in, id, window.Tumbling(time.Second), 1) }},
+var reasonCases = map[health.Reason]reasonCase{
+	health.Late: {want: 4, add: func(in events, id string) { sumInWindows(in, id, window.Tumbling(time.Second), 1) }},
 	health.LateToSideOutput: {want: 4, add: func(in events, id string) {
-		out := sum(in, id, window.Tumbling(time.Second), 1, stream.LateTo(sideTag))
-		discard(stream.SideOutput(out, sideTag), id+"-side")
+		out := sumInWindows(in, id, window.Tumbling(time.Second), 1, stream.LateTo(sideTag))
+		toReportingSink(stream.SideOutput(out, sideTag), id+"-side")
 	}},
 	health.InNoWindow: {want: 8, add: func(in events, id string) {
-		sum(in, id, window.Sliding(time.Second, 2*time.Second), 1)
+		sumInWindows(in, id, window.Sliding(time.Second, 2*time.Second), 1)
 	}},
-	health.NeverFired: {want: 20, needsEnd: true, add: func(in events, id string) { sum(in, id, window.Count(100), 1) }},
-	health.NotANumber: {want: 20, add: func(in events, id string) { sum(in, id, window.Count(1), math.NaN()) }},
+	health.NeverFired: {want: 20, needsEnd: true, add: func(in events, id string) { sumInWindows(in, id, window.Count(100), 1) }},
+	health.NotANumber: {want: 20, add: func(in events, id string) { sumInWindows(in, id, window.Count(1), math.NaN()) }},
 	health.NoVersion: {want: 16, add: func(in events, id string) {
-		discard(stream.TemporalJoin(both(in, stream.Filter(in, never)), id, time.Hour, firstOf), id+"-out")
+		toReportingSink(stream.TemporalJoin(bothByKey(in, stream.Filter(in, never)), id, time.Hour, firstOf), id+"-out")
 	}},
 	health.LateVersion: {want: 4, add: func(in events, id string) {
-		discard(stream.TemporalJoin(both(stream.Filter(in, never), in), id, time.Hour, firstOf), id+"-out")
+		toReportingSink(stream.TemporalJoin(bothByKey(stream.Filter(in, never), in), id, time.Hour, firstOf), id+"-out")
 	}},
 	health.NoValue: {want: 20, add: func(in events, id string) {
-		inputs := both(in, stream.Filter(in, never))
-		discard(stream.LatestJoin(inputs, id, time.Hour, firstOf, stream.WaitForValue(0)), id+"-out")
+		inputs := bothByKey(in, stream.Filter(in, never))
+		toReportingSink(stream.LatestJoin(inputs, id, time.Hour, firstOf, stream.WaitForValue(0)), id+"-out")
 	}},
 	health.WithoutPartner: {want: 16, add: func(in events, id string) {
-		discard(stream.LeftIntervalJoin(both(in, stream.Filter(in, never)), id, 0, time.Second, firstOfOuter), id+"-out")
+		toReportingSink(stream.LeftIntervalJoin(bothByKey(in, stream.Filter(in, never)), id, 0, time.Second, firstOfOuter), id+"-out")
 	}},
 	health.Duplicate: {want: 19, add: func(in events, id string) {
-		discard(stream.Dedupe(byKey(in), id, time.Hour), id+"-out")
+		toReportingSink(stream.Dedupe(byKey(in), id, time.Hour), id+"-out")
 	}},
 	health.ForgetRequest: {want: 20, add: func(in events, id string) {
-		sum(in, id, window.Tumbling(time.Second), 1, stream.ForgetWhen(func(event) bool { return true }))
+		sumInWindows(in, id, window.Tumbling(time.Second), 1, stream.ForgetWhen(func(event) bool { return true }))
 	}},
 	health.Filtered: {want: 4, add: func(in events, id string) {
-		discard(stream.Filter(in, func(e event) bool { return e.At != 1 && (e.At < 15 || e.At == 18) }, stream.ID(id)), id+"-out")
+		toReportingSink(stream.Filter(in, func(e event) bool { return e.At != 1 && (e.At < 15 || e.At == 18) }, stream.ID(id)), id+"-out")
 	}},
-	health.TimedOut: {want: 16, add: func(in events, id string) { match(in, id, time.Second) }},
+	health.TimedOut: {want: 16, add: func(in events, id string) { matchWithin(in, id, time.Second) }},
 	health.Shed: {want: 16, add: func(in events, id string) {
-		match(in, id, time.Hour, stream.MaxPartialMatches(1), stream.ShedTo(shedTag))
+		matchWithin(in, id, time.Hour, stream.MaxPartialMatches(1), stream.ShedTo(shedTag))
 	}},
-	health.NoConsumer:   {want: 20, add: process},
-	health.TimerDropped: {want: 1, needsEnd: true, add: process},
+	health.NoConsumer:   {want: 20, add: processCarelessly},
+	health.TimerDropped: {want: 1, needsEnd: true, add: processCarelessly},
 	health.FailedToSideOutput: {want: 20, add: func(in events, id string) {
 		fail := func(_ context.Context, e event) (event, error) { return e, errBad }
 		out := stream.AsyncMap(in, id, fail, stream.AsyncFailuresTo(failuresTag))
 		failures := stream.SideOutput(out, failuresTag)
-		discard(stream.Map(failures, func(stream.AsyncFailure[event]) event { return event{} }), id+"-side")
+		toReportingSink(stream.Map(failures, func(stream.AsyncFailure[event]) event { return event{} }), id+"-side")
 	}},
 	health.Ahead: {want: 20, add: func(in events, id string) {
-		assign(in, id, func(event) time.Time { return time.Now().Add(8 * time.Hour) })
+		assignTimes(in, id, func(event) time.Time { return time.Now().Add(8 * time.Hour) })
 	}},
 	health.WrongTimeUnit: {want: 20, add: func(in events, id string) {
-		assign(in, id, func(event) time.Time { return time.UnixMilli(time.Now().UnixMicro()) })
+		assignTimes(in, id, func(event) time.Time { return time.UnixMilli(time.Now().UnixMicro()) })
 	}},
 	health.Skipped:  inSink(func(c connector.SinkContext) { connector.ReportSkipped(c, 1, "a record", errBad) }),
 	health.Conflict: inSink(func(c connector.SinkContext) { c.Count(health.ConflictsCounter, 1) }),
@@ -117,8 +116,8 @@ var cases = map[health.Reason]reasonCase{
 		c.Count(connector.SkippedCounter, 1)
 	}),
 	// A harness has no --publish-from.
-	health.HeldBack:            {want: 20, add: discard, inHarness: imitated(health.HeldBack).add},
-	health.HeldBackAfterWarmUp: {want: 20, add: discard, inHarness: imitated(health.HeldBackAfterWarmUp).add},
+	health.HeldBack:            {want: 20, add: toReportingSink, inHarness: imitated(health.HeldBack).add},
+	health.HeldBackAfterWarmUp: {want: 20, add: toReportingSink, inHarness: imitated(health.HeldBackAfterWarmUp).add},
 	// These need a configured directory, a restore after a drain, a committer, and a database. The tests of those
 	// features cause them.
 	health.SetAside:    imitated(health.SetAside),
@@ -136,20 +135,20 @@ func imitated(reason health.Reason) reasonCase {
 	return inSink(func(c connector.SinkContext) { health.DropsOf(c.Context(), reason).Add(1) })
 }
 
-func sum(in events, id string, w window.Assigner, value float64, opts ...stream.Option) events {
+func sumInWindows(in events, id string, w window.Assigner, value float64, opts ...stream.Option) events {
 	emit := func(key string, _ window.Span, _ float64) event { return event{Key: key} }
 	out := stream.Aggregate(byKey(in), id, w, agg.SumFloat(func(event) float64 { return value }), emit, opts...)
-	discard(out, id+"-out")
+	toReportingSink(out, id+"-out")
 	return out
 }
 
-func match(in events, id string, within time.Duration, opts ...stream.Option) {
+func matchWithin(in events, id string, within time.Duration, opts ...stream.Option) {
 	p := pattern.Begin("a", pattern.Any[event]).FollowedBy("b", never).Within(within)
-	discard(stream.Match(byKey(in), id, p, func(string, pattern.Match[event]) event { return event{} }, opts...), id+"-out")
+	toReportingSink(stream.Match(byKey(in), id, p, func(string, pattern.Match[event]) event { return event{} }, opts...), id+"-out")
 }
 
-func assign(in events, id string, at func(event) time.Time) {
-	discard(stream.AssignEventTime(in, id, watermark.Monotonous(at)), id+"-out")
+func assignTimes(in events, id string, at func(event) time.Time) {
+	toReportingSink(stream.AssignEventTime(in, id, watermark.Monotonous(at)), id+"-out")
 }
 
 // careless emits to a side output that nothing reads, and sets a timer that never fires.
@@ -162,9 +161,9 @@ func (f *careless) Process(c *stream.Ctx[string, event], e event) error {
 
 func (*careless) OnTimer(*stream.Ctx[string, event], time.Time) error { return nil }
 
-func process(in events, id string) {
+func processCarelessly(in events, id string) {
 	newCareless := func(r *state.Registry) *careless { return &careless{state.ProcessingTimers(r)} }
-	discard(stream.Process(byKey(in), id, newCareless), id+"-out")
+	toReportingSink(stream.Process(byKey(in), id, newCareless), id+"-out")
 }
 
 func TestEachReasonHasACaseAndIsDocumented(t *testing.T) {
@@ -172,7 +171,7 @@ func TestEachReasonHasACaseAndIsDocumented(t *testing.T) {
 	expect.NoError(t, err)
 	for reason := range health.Reasons {
 		d := reason.Describe()
-		if cases[reason].add == nil {
+		if reasonCases[reason].add == nil {
 			t.Errorf("the reason %s has no case", d.Name)
 		}
 		if row := fmt.Sprintf("| `%s` | %s | %s |", d.Name, d.Class, d.Text); !strings.Contains(string(manual), row) {
@@ -190,7 +189,7 @@ type failingTest struct {
 func (f *failingTest) Errorf(format string, args ...any) { f.message += fmt.Sprintf(format, args...) }
 
 func TestFailedExpectNamesEachReason(t *testing.T) {
-	for reason, c := range cases {
+	for reason, c := range reasonCases {
 		d := reason.Describe()
 		t.Run(d.Name, func(t *testing.T) {
 			failing := &failingTest{TB: t}
@@ -200,9 +199,9 @@ func TestFailedExpectNamesEachReason(t *testing.T) {
 				}
 				c.add(in, "op")
 				return stream.Filter(in, never)
-			}, streamtest.Timestamps(event.time), streamtest.StartAt(time.Now()))
+			}, streamtest.Timestamps(timeOf), streamtest.StartAt(time.Now()))
 			for i := range int64(inputSize) {
-				h.Push(generate(i))
+				h.Push(reasonEvent(i))
 				h.Watermark(time.Unix(i, 0))
 			}
 			h.End()
@@ -217,14 +216,14 @@ func TestFailedExpectNamesEachReason(t *testing.T) {
 
 // allCases returns a job that has an operator for each case, with the name of its reason.
 func allCases(t *testing.T) *graph.Graph {
-	g := build(t, func(j *stream.Job) {
-		endless, bounded := source(j, "endless", -1, generate), source(j, "bounded", inputSize, generate)
+	g := buildGraph(t, func(j *stream.Job) {
+		endless, bounded := generatedEvents(j, "endless", -1, reasonEvent), generatedEvents(j, "bounded", inputSize, reasonEvent)
 		for reason := range health.Reasons {
 			in := endless
-			if cases[reason].needsEnd {
+			if reasonCases[reason].needsEnd {
 				in = bounded
 			}
-			cases[reason].add(in, reason.Describe().Name)
+			reasonCases[reason].add(in, reason.Describe().Name)
 		}
 	})
 	g.Reprocess.PublishFrom = new(time.Unix(2, 0).UnixMilli())
@@ -232,7 +231,7 @@ func allCases(t *testing.T) *graph.Graph {
 }
 
 // hasAllReasons also requires a warning for each reason that has a message.
-func (j *job) hasAllReasons(r rest.Report) (err error) {
+func (j *watchedJob) hasAllReasons(r rest.Report) (err error) {
 	for reason := range health.Reasons {
 		d := reason.Describe()
 		if recordsOf(r, d.Name, d.Name) == 0 {
@@ -296,8 +295,8 @@ func TestBalancesAddUpToTheTotalsAfterARestart(t *testing.T) {
 			}
 			return e, nil
 		}
-		j := startEmbedded(t, build(t, func(j *stream.Job) {
-			cases[health.NoValue].add(stream.TryMap(source(j, "in", inputSize, generate), failOnce), "op")
+		j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+			reasonCases[health.NoValue].add(stream.TryMap(generatedEvents(j, "in", inputSize, reasonEvent), failOnce), "op")
 		}))
 		j.finish()
 		r := j.report()

@@ -1,6 +1,6 @@
 //go:build long
 
-package badrecords
+package reports
 
 import (
 	"context"
@@ -30,7 +30,7 @@ import (
 func requireSetAside(t *testing.T, want string, build func(*stream.Job) numbers) {
 	t.Helper()
 	dir, out := t.TempDir(), collect.New[int64]()
-	err := run(t, func(j *stream.Job) { stream.To(build(j), "out", out) }, runner.WithOption("bad-records.op.dir", dir))
+	err := runQuietly(t, func(j *stream.Job) { stream.To(build(j), "out", out) }, runner.WithOption("bad-records.op.dir", dir))
 	var text []byte
 	if files, _ := filepath.Glob(filepath.Join(dir, "*.jsonl")); err == nil && len(files) == 1 {
 		text, err = os.ReadFile(files[0])
@@ -44,54 +44,54 @@ func requireSetAside(t *testing.T, want string, build func(*stream.Job) numbers)
 // delayed emits each key from a timer.
 type delayed struct{ timers state.Timers }
 
-func (d *delayed) Process(_ *ctx, n int64) error { return d.timers.Set(timeOf(n)) }
+func (d *delayed) Process(_ *numberCtx, n int64) error { return d.timers.Set(timeOfNumber(n)) }
 
-func (*delayed) OnTimer(c *ctx, _ time.Time) error {
-	c.Emit(check(rejectSevenths).must(c.Key()))
+func (*delayed) OnTimer(c *numberCtx, _ time.Time) error {
+	c.Emit(numberCheck(rejectSevenths).must(c.Key()))
 	return nil
 }
 
 func TestAdvisedKeyGetsPastTheFailure(t *testing.T) {
 	for want, build := range map[string]func(*stream.Job) numbers{
 		`"key":"3","position":"the timer for`: func(j *stream.Job) numbers {
-			return stream.Process(keyed(read(j, 6)), "op", func(r *state.Registry) *delayed { return &delayed{state.EventTimers(r)} })
+			return stream.Process(byNumber(readNumbers(j, 6)), "op", func(r *state.Registry) *delayed { return &delayed{state.EventTimers(r)} })
 		},
 		"PartitionBy: panic: bad number": func(j *stream.Job) numbers {
-			return stream.PartitionBy(stream.Map(read(j, 6), same, stream.ID("op")), func(n int64, _ int) int { check(rejectSevenths).must(n); return 0 })
+			return stream.PartitionBy(stream.Map(readNumbers(j, 6), same, stream.ID("op")), func(n int64, _ int) int { numberCheck(rejectSevenths).must(n); return 0 })
 		},
 		"PartitionBy: it returned 1": func(j *stream.Job) numbers {
 			return stream.PartitionBy(stream.FromSlice(j, "op", upTo(6)), func(n int64, _ int) int { return int(n / 5) })
 		},
 		"no timestamp": func(j *stream.Job) numbers {
 			s := stream.Rebalance(stream.FromSlice(j, "in", upTo(6), withoutTime(rejectSevenths)))
-			return operators["Aggregate"](stream.Map(s, same), rejectPoison)
+			return failingOperators["Aggregate"](stream.Map(s, same), rejectPoison)
 		},
 		"has no timestamp": func(j *stream.Job) numbers {
 			// The record 3 has the value of a field that the input lacks.
 			epochs := []codec.UnixMillis{1, 2, 3, 0, 4, 5}
 			s := stream.FromSlice(j, "in", upTo(6), watermark.Monotonous(func(n int64) time.Time { return epochs[n].Time() }))
-			return operators["Aggregate"](stream.Map(stream.Rebalance(s), same), rejectPoison)
+			return failingOperators["Aggregate"](stream.Map(stream.Rebalance(s), same), rejectPoison)
 		},
 		`"record":3`: func(j *stream.Job) numbers {
-			return operators["Match"](read(j, 6), rejectPoison, stream.RecordCodec[int64](faultyCodec{rejectSevenths, rejectPoison}))
+			return failingOperators["Match"](readNumbers(j, 6), rejectPoison, stream.RecordCodec[int64](faultyCodec{rejectSevenths, rejectPoison}))
 		},
-		`"key":"1"`: func(j *stream.Job) numbers { return reducing(read(j, 6), failOnAdded) },
+		`"key":"1"`: func(j *stream.Job) numbers { return reducing(readNumbers(j, 6), failOnAdded) },
 	} {
-		requireHeadline(t, run(t, func(j *stream.Job) { discard(build(j)) }), "bad-records.op.dir")
+		requireHeadline(t, runQuietly(t, func(j *stream.Job) { discard(build(j), "out") }), "bad-records.op.dir")
 		requireSetAside(t, want, build)
 	}
 }
 
-func failOnAdded(_, b int64) int64  { return check(rejectSevenths).must(b) }
-func failOnStored(a, b int64) int64 { return max(check(rejectSevenths).must(a), b) }
+func failOnAdded(_, b int64) int64  { return numberCheck(rejectSevenths).must(b) }
+func failOnStored(a, b int64) int64 { return max(numberCheck(rejectSevenths).must(a), b) }
 
 // adding emits each record after it has added the record to a state.
-func adding(s numbers, declare func(*state.Registry) check) numbers {
-	return stream.Process(oneKey(s), "op", func(r *state.Registry) function[int64] { return forward[int64](declare(r)) })
+func adding(s numbers, declare func(*state.Registry) numberCheck) numbers {
+	return stream.Process(oneKey(s), "op", func(r *state.Registry) numberFunction[int64] { return forward[int64](declare(r)) })
 }
 
 func reducing(s numbers, f func(a, b int64) int64) numbers {
-	return adding(s, func(r *state.Registry) check { return new(state.ReducingIn(r, "v", f)).Add })
+	return adding(s, func(r *state.Registry) numberCheck { return new(state.ReducingIn(r, "v", f)).Add })
 }
 
 func TestKeyIsNotAdvisedInVain(t *testing.T) {
@@ -99,34 +99,36 @@ func TestKeyIsNotAdvisedInVain(t *testing.T) {
 	for remedy, builds := range map[string][]func(numbers) numbers{
 		"correct the job": {
 			func(s numbers) numbers {
-				return stream.Aggregate(oneKey(s), "op", hour, agg.Reduce(failOnAdded), result)
+				return stream.Aggregate(oneKey(s), "op", hour, agg.Reduce(failOnAdded), windowResult)
 			},
 			func(s numbers) numbers {
-				return stream.Aggregate(oneKey(s), "op", window.Session(time.Hour), agg.ReduceEncoded(failOnAdded, encoded), result)
+				return stream.Aggregate(oneKey(s), "op", window.Session(time.Hour), agg.ReduceEncoded(failOnAdded, encoded), windowResult)
 			},
 			func(s numbers) numbers {
-				return stream.Aggregate(oneKey(s), "op", hour, agg.Sum(func(int64) int64 { return math.MaxInt64 }), result)
+				return stream.Aggregate(oneKey(s), "op", hour, agg.Sum(func(int64) int64 { return math.MaxInt64 }), windowResult)
 			},
 			func(s numbers) numbers {
-				return stream.Aggregate(keyed(s), "op", hour, agg.Sum(same), func(k int64, _ window.Span, n int64) int64 { return failOnAdded(k, n) })
+				return stream.Aggregate(byNumber(s), "op", hour, agg.Sum(same), func(k int64, _ window.Span, n int64) int64 { return failOnAdded(k, n) })
 			},
-			func(s numbers) numbers { return stream.RunningAggregate(keyed(s), "op", agg.Sum(same), failOnAdded) },
+			func(s numbers) numbers { return stream.RunningAggregate(byNumber(s), "op", agg.Sum(same), failOnAdded) },
 		},
 		"also fails on the stored value": {
 			func(s numbers) numbers { return stream.Reduce(oneKey(s), "op", failOnStored) },
 			func(s numbers) numbers { return reducing(s, failOnStored) },
 			func(s numbers) numbers {
-				return adding(s, func(r *state.Registry) check { return new(state.AggregatingIn(r, "v", agg.Reduce(failOnStored))).Add })
+				return adding(s, func(r *state.Registry) numberCheck {
+					return new(state.AggregatingIn(r, "v", agg.Reduce(failOnStored))).Add
+				})
 			},
 			func(s numbers) numbers {
-				return adding(s, func(r *state.Registry) check {
+				return adding(s, func(r *state.Registry) numberCheck {
 					return new(state.AggregatingIn(r, "v", agg.ReduceEncoded(failOnStored, encoded))).Add
 				})
 			},
 		},
 		"bad number": {
-			func(s numbers) numbers { return operators["Map"](s, fatal, stream.ID("op")) },
-			func(s numbers) numbers { return operators["KeyBy"](s, fatal) },
+			func(s numbers) numbers { return failingOperators["Map"](s, fatal, stream.ID("op")) },
+			func(s numbers) numbers { return failingOperators["KeyBy"](s, fatal) },
 		},
 	} {
 		for i, build := range builds {
@@ -134,7 +136,7 @@ func TestKeyIsNotAdvisedInVain(t *testing.T) {
 				if opts == nil && i > 0 && strings.Contains(remedy, "stored value") {
 					continue // See TestFunctionRecoversThePanicOfItsReduction.
 				}
-				err := run(t, func(j *stream.Job) { discard(build(read(j, 6))) }, opts...)
+				err := runQuietly(t, func(j *stream.Job) { discard(build(readNumbers(j, 6)), "out") }, opts...)
 				requireHeadline(t, err, remedy)
 				if strings.Contains(err.Error(), "bad-records.op.dir") {
 					t.Errorf("%s, job %d: %v", remedy, i, err)
@@ -148,7 +150,7 @@ func fatal(int64) error { return connector.Fatal(errBad) }
 
 func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
 	for _, c := range []struct {
-		call, encode check
+		call, encode numberCheck
 		checkpoints  bool
 		want         string
 	}{
@@ -162,10 +164,10 @@ func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
 			if c.checkpoints {
 				j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), Interval: time.Minute})
 			}
-			return read(j, 6)
+			return readNumbers(j, 6)
 		}
 		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.AsyncMap(in(j), "op", call, stored) })
-		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.KeyedAsyncMap(keyed(in(j)), "op", call, stored) })
+		requireSetAside(t, c.want, func(j *stream.Job) numbers { return stream.KeyedAsyncMap(byNumber(in(j)), "op", call, stored) })
 	}
 }
 
@@ -173,14 +175,15 @@ func TestAsynchronousCallsSetRecordsAside(t *testing.T) {
 func TestFunctionRecoversThePanicOfItsReduction(t *testing.T) {
 	type limit struct{}
 	var recovered any
-	err := run(t, func(j *stream.Job) {
-		discard(adding(read(j, 2), func(r *state.Registry) check {
+	err := runQuietly(t, func(j *stream.Job) {
+		discard(adding(readNumbers(j, 2), func(r *state.Registry) numberCheck {
 			v := state.ReducingIn(r, "v", func(_, _ int64) int64 { panic(limit{}) })
 			return func(n int64) error {
 				defer func() { recovered = recover() }()
 				return v.Add(n)
 			}
-		}))
+		}), "out")
+
 	})
 	if err != nil || recovered != (limit{}) {
 		t.Errorf("recovered %#v; error %v", recovered, err)
@@ -191,8 +194,8 @@ func TestFailedAddLeavesAFlatAccumulatorIntact(t *testing.T) {
 	sum := agg.ReduceEncoded(func(a, b int64) int64 { return a + b }, codec.JSON[int64]())
 	var got, want int64
 	requireSetAside(t, `"record":3`, func(j *stream.Job) numbers {
-		return adding(read(j, 6), func(r *state.Registry) check {
-			v := state.AggregatingIn(r, "v", agg.Pair(sum, agg.Sum(check(rejectSevenths).must)))
+		return adding(readNumbers(j, 6), func(r *state.Registry) numberCheck {
+			v := state.AggregatingIn(r, "v", agg.Pair(sum, agg.Sum(numberCheck(rejectSevenths).must)))
 			return func(n int64) error {
 				added := v.Add(n)
 				both, _, err := v.Get()
@@ -210,8 +213,8 @@ func TestFailedAddChangesNoAggregatingState(t *testing.T) {
 	var counted, want int64
 	created := false
 	requireSetAside(t, `"record":3`, func(j *stream.Job) numbers {
-		return adding(read(j, 6), func(r *state.Registry) check {
-			v := state.AggregatingIn(r, "v", agg.Pair(agg.Count[int64](), agg.Sum(check(rejectSevenths).must)))
+		return adding(readNumbers(j, 6), func(r *state.Registry) numberCheck {
+			v := state.AggregatingIn(r, "v", agg.Pair(agg.Count[int64](), agg.Sum(numberCheck(rejectSevenths).must)))
 			return func(n int64) error {
 				added := v.Add(n)
 				both, _, err := v.Get()
@@ -221,8 +224,8 @@ func TestFailedAddChangesNoAggregatingState(t *testing.T) {
 		})
 	})
 	requireSetAside(t, `"record":3`, func(j *stream.Job) numbers {
-		return adding(read(j, 6), func(r *state.Registry) check {
-			v := state.AggregatingIn(r, "v", agg.Sum(check(rejectSevenths).must))
+		return adding(readNumbers(j, 6), func(r *state.Registry) numberCheck {
+			v := state.AggregatingIn(r, "v", agg.Sum(numberCheck(rejectSevenths).must))
 			return func(n int64) error {
 				_, held, err := v.Get()
 				created = created || held
@@ -239,8 +242,8 @@ func TestFailedAddRenewsNoTTL(t *testing.T) {
 	var held bool
 	failures := stream.NewTag[stream.Failure[int64]]("failures")
 	h := streamtest.New(t, func(in numbers) numbers {
-		return stream.Process(oneKey(in), "op", func(r *state.Registry) function[int64] {
-			v := state.AggregatingIn(r, "v", agg.Sum(check(rejectSevenths).must), state.TTL(time.Minute))
+		return stream.Process(oneKey(in), "op", func(r *state.Registry) numberFunction[int64] {
+			v := state.AggregatingIn(r, "v", agg.Sum(numberCheck(rejectSevenths).must), state.TTL(time.Minute))
 			return forward[int64](func(n int64) (err error) {
 				_, held, err = v.Get()
 				return errors.Join(err, v.Add(n))

@@ -1,6 +1,6 @@
 //go:build long
 
-package badrecords
+package reports
 
 import (
 	"context"
@@ -17,9 +17,9 @@ import (
 func requireJSON[T any](t *testing.T, want string, build func(numbers) stream.Stream[T]) {
 	t.Helper()
 	dir := t.TempDir()
-	err := run(t, func(j *stream.Job) {
+	err := runQuietly(t, func(j *stream.Job) {
 		j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), Interval: time.Minute})
-		stream.To(build(read(j, 5)), "out", filesink.New(filesink.Local(dir), filesink.JSONLines[T]()))
+		stream.To(build(readNumbers(j, 5)), "out", filesink.New(filesink.Local(dir), filesink.JSONLines[T]()))
 	})
 	files, _ := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	if err != nil || len(files) != 1 {
@@ -37,8 +37,8 @@ func TestEmbeddedFailureKeepsItsErrorAndItsNeighborsInJSON(t *testing.T) {
 		Same bool
 	}
 	requireJSON(t, `{"Record":3,"Err":{},"ErrText":"bad number","Same":true}`, func(s numbers) stream.Stream[report] {
-		s = operators["TryMap"](s, rejectSevenths, stream.FailuresTo(failures))
-		return stream.Map(stream.SideOutput(s, failures), func(f stream.Failure[int64]) report { return report{f, f.Err == errBad} })
+		s = failingOperators["TryMap"](s, rejectSevenths, stream.FailuresTo(failedNumbers))
+		return stream.Map(stream.SideOutput(s, failedNumbers), func(f stream.Failure[int64]) report { return report{f, f.Err == errBad} })
 	})
 	type asyncReport struct {
 		stream.AsyncFailure[int64]

@@ -1,6 +1,6 @@
 //go:build long
 
-package badrecords
+package reports
 
 import (
 	"errors"
@@ -21,7 +21,7 @@ import (
 
 // withFailures adds the negatives of the records that the producer of s has diverted with cause.
 func withFailures(s numbers, cause error) numbers {
-	return stream.Union(s, stream.TryMap(stream.SideOutput(s, failures), func(f stream.Failure[int64]) (int64, error) {
+	return stream.Union(s, stream.TryMap(stream.SideOutput(s, failedNumbers), func(f stream.Failure[int64]) (int64, error) {
 		if !errors.Is(f.Err, cause) {
 			return 0, f.Err
 		}
@@ -47,25 +47,25 @@ func requireSeventhsDiverted(t *testing.T, cause error, build func(*stream.Job) 
 }
 
 func TestFailuresTo(t *testing.T) {
-	for name, operator := range operators {
+	for name, operator := range failingOperators {
 		t.Run(name, func(t *testing.T) {
 			requireSeventhsDiverted(t, errBad, func(j *stream.Job) numbers {
-				return operator(read(j, 2500), rejectSevenths, stream.FailuresTo(failures))
+				return operator(readNumbers(j, 2500), rejectSevenths, stream.FailuresTo(failedNumbers))
 			})
 		})
 	}
 }
 
 func TestFailuresOfTimestamps(t *testing.T) {
-	panics := watermark.Monotonous(func(n int64) time.Time { return timeOf(check(rejectSevenths).must(n)) })
+	panics := watermark.Monotonous(func(n int64) time.Time { return timeOfNumber(numberCheck(rejectSevenths).must(n)) })
 	for cause, strategy := range map[error]watermark.Strategy[int64]{errBad: panics, window.ErrNoTimestamp: withoutTime(rejectSevenths)} {
 		requireSeventhsDiverted(t, cause, func(j *stream.Job) numbers {
-			return stream.FromWith(j, "in", datagen.FromSlice(upTo(2500)), []stream.Option{stream.FailuresTo(failures)}, strategy)
+			return stream.FromWith(j, "in", datagen.FromSlice(upTo(2500)), []stream.Option{stream.FailuresTo(failedNumbers)}, strategy)
 		})
 	}
 	for _, name := range []string{"Aggregate", "SessionBy", "Match"} {
 		requireSeventhsDiverted(t, window.ErrNoTimestamp, func(j *stream.Job) numbers {
-			return operators[name](stream.FromSlice(j, "in", upTo(2500), withoutTime(rejectSevenths)), rejectPoison, stream.FailuresTo(failures))
+			return failingOperators[name](stream.FromSlice(j, "in", upTo(2500), withoutTime(rejectSevenths)), rejectPoison, stream.FailuresTo(failedNumbers))
 		})
 	}
 }
@@ -81,49 +81,49 @@ func requireOutput(t *testing.T, want []int64, build func(*stream.Job) numbers) 
 
 func TestDivertedRecordIsInNoPartOfAnAggregate(t *testing.T) {
 	requireOutput(t, []int64{-3, 4}, func(j *stream.Job) numbers {
-		return stream.AggregateAll(read(j, 5), "op", window.Tumbling(time.Hour), agg.Pair(agg.Count[int64](), agg.Sum(check(rejectSevenths).must)),
-			func(_ window.Span, r agg.Both[int64, int64]) int64 { return r.First }, stream.FailuresTo(failures))
+		return stream.AggregateAll(readNumbers(j, 5), "op", window.Tumbling(time.Hour), agg.Pair(agg.Count[int64](), agg.Sum(numberCheck(rejectSevenths).must)),
+			func(_ window.Span, r agg.Both[int64, int64]) int64 { return r.First }, stream.FailuresTo(failedNumbers))
 	})
 }
 
 func TestEmitsAndStateBeforeAFailureStay(t *testing.T) {
 	requireOutput(t, []int64{-3, 1, 2, 3, 4, 5}, func(j *stream.Job) numbers {
-		return stream.Process(stream.KeyBy(read(j, 5), func(int64) int64 { return 0 }), "op", func(r *state.Registry) function[int64] {
+		return stream.Process(stream.KeyBy(readNumbers(j, 5), func(int64) int64 { return 0 }), "op", func(r *state.Registry) numberFunction[int64] {
 			calls := state.ValueIn[int64](r, "calls")
-			return func(c *ctx, n int64) error {
+			return func(c *numberCtx, n int64) error {
 				before, err := calls.Get()
 				c.Emit(before + 1)
 				return errors.Join(err, calls.Set(before+1), rejectSevenths(n))
 			}
-		}, stream.FailuresTo(failures))
+		}, stream.FailuresTo(failedNumbers))
 	})
 }
 
 func TestFunctionCanEmitToTheFailureTag(t *testing.T) {
 	requireOutput(t, []int64{-1, 0}, func(j *stream.Job) numbers {
-		return stream.Process(keyed(read(j, 2)), "op", function[int64](func(c *ctx, n int64) error {
-			stream.EmitTo(c, failures, stream.Failure[int64]{Record: n, Err: errBad})
+		return stream.Process(byNumber(readNumbers(j, 2)), "op", numberFunction[int64](func(c *numberCtx, n int64) error {
+			stream.EmitTo(c, failedNumbers, stream.Failure[int64]{Record: n, Err: errBad})
 			return nil
-		}).construct, stream.FailuresTo(failures))
+		}).construct, stream.FailuresTo(failedNumbers))
 	})
 }
 
 // visitor emits its keys for each good broadcast record, and panics inside EachKey for a bad one.
 type visitor struct{ seen state.Value[bool] }
 
-func (v *visitor) Process(*ctx, int64) error { return v.seen.Set(true) }
+func (v *visitor) Process(*numberCtx, int64) error { return v.seen.Set(true) }
 
-func (v *visitor) ProcessBroadcast(c *ctx, n int64) error {
+func (v *visitor) ProcessBroadcast(c *numberCtx, n int64) error {
 	if _, err := v.seen.Get(); !errors.Is(err, state.ErrNoKey) {
 		return errors.New("a key is still current")
 	}
-	return c.EachKey(func(key int64) error { c.Emit(key + check(rejectSevenths).must(n)); return nil })
+	return c.EachKey(func(key int64) error { c.Emit(key + numberCheck(rejectSevenths).must(n)); return nil })
 }
 
 func TestPanicInsideEachKey(t *testing.T) {
 	h := streamtest.NewConnected(t, func(a, b numbers) numbers {
-		return withFailures(stream.KeyedBroadcastProcess(stream.Connect(keyed(a), stream.Broadcast(b)), "op",
-			func(r *state.Registry) *visitor { return &visitor{state.ValueIn[bool](r, "seen")} }, stream.FailuresTo(failures)), errBad)
+		return withFailures(stream.KeyedBroadcastProcess(stream.Connect(byNumber(a), stream.Broadcast(b)), "op",
+			func(r *state.Registry) *visitor { return &visitor{state.ValueIn[bool](r, "seen")} }, stream.FailuresTo(failedNumbers)), errBad)
 	})
 	h.Push(100)
 	h.PushSecond(3, 4)
@@ -133,19 +133,19 @@ func TestPanicInsideEachKey(t *testing.T) {
 }
 
 func TestOnlyOwnFailuresAreDiverted(t *testing.T) {
-	divert := stream.FailuresTo(failures)
+	divert := stream.FailuresTo(failedNumbers)
 	for want, build := range map[string]func(numbers) numbers{
 		`operator "later"`: func(s numbers) numbers {
-			s = operators["FlatMap"](s, func(int64) error { return nil }, divert)
-			discard(stream.Map(s, check(rejectPoison).must, stream.ID("later")))
+			s = failingOperators["FlatMap"](s, func(int64) error { return nil }, divert)
+			discard(stream.Map(s, numberCheck(rejectPoison).must, stream.ID("later")), "out")
 			return s
 		},
 		"the database is gone": func(s numbers) numbers {
-			return operators["TryMap"](s, func(int64) error { return connector.Fatal(errors.New("the database is gone")) }, divert)
+			return failingOperators["TryMap"](s, func(int64) error { return connector.Fatal(errors.New("the database is gone")) }, divert)
 		},
 		"make it deterministic": func(s numbers) numbers {
 			calls := 0
-			return operators["KeyBy"](s, func(n int64) error {
+			return failingOperators["KeyBy"](s, func(n int64) error {
 				if n == poison {
 					calls++
 					if calls == 1 {
@@ -157,8 +157,8 @@ func TestOnlyOwnFailuresAreDiverted(t *testing.T) {
 		},
 	} {
 		diverted := collect.New[stream.Failure[int64]]()
-		requireHeadline(t, run(t, func(j *stream.Job) {
-			stream.To(stream.SideOutput(build(read(j, 5000)), failures), "diverted", diverted)
+		requireHeadline(t, runQuietly(t, func(j *stream.Job) {
+			stream.To(stream.SideOutput(build(readNumbers(j, 5000)), failedNumbers), "diverted", diverted)
 		}), want)
 		if diverted.Len() > 0 {
 			t.Errorf("%s: %v is diverted", want, diverted.Values()[0])
@@ -168,19 +168,19 @@ func TestOnlyOwnFailuresAreDiverted(t *testing.T) {
 
 func TestFailureWithoutAConsumerFailsTheJob(t *testing.T) {
 	for _, name := range []string{"Map", "KeyBy"} {
-		requireHeadline(t, run(t, func(j *stream.Job) {
-			s := operators[name](read(j, 5000), rejectPoison, stream.FailuresTo(failures))
-			stream.SideOutput(s, failures)
-			discard(s)
+		requireHeadline(t, runQuietly(t, func(j *stream.Job) {
+			s := failingOperators[name](readNumbers(j, 5000), rejectPoison, stream.FailuresTo(failedNumbers))
+			stream.SideOutput(s, failedNumbers)
+			discard(s, "out")
 		}), "bad number")
 	}
 }
 
 func TestLimit(t *testing.T) {
 	divertAll := func(n int64, opts ...stream.Option) error {
-		return run(t, func(j *stream.Job) {
-			opts = append(opts, stream.ID("op"), stream.Parallelism(2), stream.FailuresTo(failures))
-			discard(withFailures(operators["TryMap"](read(j, n), func(int64) error { return errBad }, opts...), errBad))
+		return runQuietly(t, func(j *stream.Job) {
+			opts = append(opts, stream.ID("op"), stream.Parallelism(2), stream.FailuresTo(failedNumbers))
+			discard(withFailures(failingOperators["TryMap"](readNumbers(j, n), func(int64) error { return errBad }, opts...), errBad), "out")
 		})
 	}
 	if err := errors.Join(divertAll(1000), divertAll(5000, stream.MaxBadRecordsPerHour(-1))); err != nil {
@@ -195,7 +195,7 @@ func TestLimit(t *testing.T) {
 }
 
 func TestBuildErrors(t *testing.T) {
-	divert := stream.FailuresTo(failures)
+	divert := stream.FailuresTo(failedNumbers)
 	for want, build := range map[string]func(numbers){
 		"does not receive":         func(s numbers) { stream.Map(s, same, stream.FailuresTo(stream.NewTag[stream.Failure[string]]("f"))) },
 		"given twice":              func(s numbers) { stream.Map(s, same, divert, divert) },
@@ -204,8 +204,8 @@ func TestBuildErrors(t *testing.T) {
 		"used with two types":      func(s numbers) { stream.SideOutput(stream.Map(s, same, divert), stream.NewTag[int64]("failures")) },
 	} {
 		j := stream.NewJob("test")
-		build(read(j, 1))
+		build(readNumbers(j, 1))
 		_, err := j.Build()
-		requireHeadline(t, err, want, "divert_test.go")
+		requireHeadline(t, err, want, "badrecords_divert_test.go")
 	}
 }

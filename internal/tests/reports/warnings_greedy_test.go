@@ -1,6 +1,6 @@
 //go:build long
 
-package warnings
+package reports
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-func is(n int64) func(event) bool { return func(e event) bool { return e.N == n } }
+func hasAmount(n int64) func(event) bool { return func(e event) bool { return e.N == n } }
 
 // lengths emits the number of records of the step "a" for each match.
 func lengths(s events, p pattern.Pattern[event], opts ...stream.Option) events {
@@ -24,18 +24,18 @@ func lengths(s events, p pattern.Pattern[event], opts ...stream.Option) events {
 
 func patternRefusal(t *testing.T, p pattern.Pattern[event], opts ...stream.Option) error {
 	t.Helper()
-	return refusalOf(t, func(j *stream.Job) { discard(lengths(input(j), p, opts...)) })
+	return refusalOf(t, func(j *stream.Job) { discard(lengths(readEvents(j), p, opts...), "out") })
 }
 
 // siddhi-io/siddhi#1405: two or more errors in a minute should give one alert.
 func TestGreedyWithoutEffectIsRefused(t *testing.T) {
-	isError, isSuccess := is(1), is(0)
+	isError, isSuccess := hasAmount(1), hasAmount(0)
 	errors := pattern.Begin("a", isError)
 	run := errors.AtLeast(2).Greedy()
 	wantRefusal(t, patternRefusal(t, run), `operator "alerts": Greedy has no effect on the last step "a"`)
 	wantRefusal(t, patternRefusal(t, pattern.BeginSequence(run)), "Greedy has no effect")
 	wantRefusal(t, patternRefusal(t, pattern.BeginSequence(run).Times(2)))
-	wantRefusal(t, patternRefusal(t, errors.NotNext("b", is(2)).Next("c", isSuccess).AtLeast(0).Greedy()))
+	wantRefusal(t, patternRefusal(t, errors.NotNext("b", hasAmount(2)).Next("c", isSuccess).AtLeast(0).Greedy()))
 
 	quiet := run.NotFollowedBy("end", func(event) bool { return false })
 	for name, c := range map[string]struct {
@@ -49,8 +49,8 @@ func TestGreedyWithoutEffectIsRefused(t *testing.T) {
 		"limit too long":  {quiet.StepWithin(time.Minute), `StepWithin(1m0s) has no effect on the step`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			alerts, warnings := finish(t, func(j *stream.Job) events {
-				in := input(j, append(series("api", 0, 6), event{"api", 0, 6})...)
+			alerts, warnings := runToEnd(t, func(j *stream.Job) events {
+				in := readEvents(j, append(eachSecond("api", 0, 6), event{"api", 0, 6})...)
 				return lengths(in, c.pattern.Within(time.Minute).SkipPastLast())
 			})
 			wantWarning(t, warnings, c.want)
@@ -62,16 +62,16 @@ func TestGreedyWithoutEffectIsRefused(t *testing.T) {
 }
 
 func TestRestoreAcceptsTheRemovalOfAGreedyWithoutEffect(t *testing.T) {
-	login := pattern.Begin("login", is(0))
-	last, fixed := login.Next("a", is(1)).AtLeast(2), login.Next("a", is(1)).Times(2)
+	login := pattern.Begin("login", hasAmount(0))
+	last, fixed := login.Next("a", hasAmount(1)).AtLeast(2), login.Next("a", hasAmount(1)).Times(2)
 	for name, c := range map[string]struct {
 		before, after pattern.Pattern[event]
 		want          []int64
 	}{
-		"last step":     {last.Greedy().Until(is(2)), last.Until(is(2)), []int64{2, 3}},
+		"last step":     {last.Greedy().Until(hasAmount(2)), last.Until(hasAmount(2)), []int64{2, 3}},
 		"in a sequence": {pattern.BeginSequence(last.Greedy()), pattern.BeginSequence(last), []int64{2, 3}},
-		"fixed number":  {fixed.Greedy().Next("b", is(1)), fixed.Next("b", is(1)), []int64{2}},
-		"with effect":   {last.Greedy().Next("b", is(1)), last.Next("b", is(1)), nil},
+		"fixed number":  {fixed.Greedy().Next("b", hasAmount(1)), fixed.Next("b", hasAmount(1)), []int64{2}},
+		"with effect":   {last.Greedy().Next("b", hasAmount(1)), last.Next("b", hasAmount(1)), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := streamtest.New(t, func(in events) events { return lengths(in, c.before.Within(time.Minute), stream.Intended()) })
@@ -102,17 +102,17 @@ func TestRestoreAcceptsTheRemovalOfAGreedyWithoutEffect(t *testing.T) {
 // A partial match has too few bits to remember which of so many steps Until has ended.
 func TestTooManyReservingStepsAreRefused(t *testing.T) {
 	for required, want := range map[int]string{-1: `too many optional steps follow the step "a"`, 16: ""} {
-		p := pattern.Begin("a", is(1))
+		p := pattern.Begin("a", hasAmount(1))
 		for i := range 32 {
 			if i == required {
-				p = p.Next("required", is(1))
+				p = p.Next("required", hasAmount(1))
 			}
-			p = p.Next(fmt.Sprint(i), is(2)).AtLeast(0).Greedy().Until(is(3))
+			p = p.Next(fmt.Sprint(i), hasAmount(2)).AtLeast(0).Greedy().Until(hasAmount(3))
 		}
-		p = p.Next("end", is(0)).Within(time.Minute)
+		p = p.Next("end", hasAmount(0)).Within(time.Minute)
 		wantRefusal(t, patternRefusal(t, p), want)
-		alerts, warnings := finish(t, func(j *stream.Job) events {
-			return lengths(input(j, event{"api", 1, 0}, event{"api", 1, 1}, event{"api", 0, 2}), p, stream.Intended())
+		alerts, warnings := runToEnd(t, func(j *stream.Job) events {
+			return lengths(readEvents(j, event{"api", 1, 0}, event{"api", 1, 1}, event{"api", 0, 2}), p, stream.Intended())
 		})
 		wantWarning(t, warnings)
 		if len(alerts) != 1 {

@@ -1,6 +1,6 @@
 //go:build long
 
-package leaks
+package reports
 
 import (
 	"archive/zip"

@@ -1,6 +1,6 @@
 //go:build long
 
-package warnings
+package reports
 
 import (
 	"strings"
@@ -68,7 +68,7 @@ func (finalOnly) ProcessWindow(ctx *stream.Ctx[string, event], f window.Firing, 
 }
 
 func finalSums(s events) events {
-	return stream.ProcessWindow(stream.KeyBy(s, keyOf), "first", minutes, sum, func(*state.Registry) finalOnly { return finalOnly{} }, allowLate)
+	return stream.ProcessWindow(stream.KeyBy(s, keyOf), "first", minutes, sumOfAmounts, func(*state.Registry) finalOnly { return finalOnly{} }, allowLate)
 }
 
 func firstSums(w window.Assigner, opts ...stream.Option) func(events) events {
@@ -94,7 +94,7 @@ func TestOnlyAggregatesThatMiscountResultsThatFireAgainAreRefused(t *testing.T) 
 		first, second func(events) events
 		want          string
 	}{
-		"sum":                    {revised, overAll(hours, sum), again},
+		"sum":                    {revised, overAll(hours, sumOfAmounts), again},
 		"count":                  {revised, overAll(hours, agg.Count[event]()), again},
 		"average":                {revised, overAll(hours, agg.Avg(amount)), again},
 		"ranking":                {revised, overAll(minutes, topFour), again},
@@ -102,18 +102,18 @@ func TestOnlyAggregatesThatMiscountResultsThatFireAgainAreRefused(t *testing.T) 
 		"maximum":                {revised, overAll(hours, agg.Max(amount)), ""},
 		"distinct keys":          {revised, overAll(hours, agg.Distinct(keyOf)), ""},
 		"intended count":         {revised, overAll(hours, agg.Count[event](), stream.Intended()), ""},
-		"after a filter":         {filtered, overAll(hours, sum), ""},
-		"after ProcessWindow":    {finalSums, overAll(hours, sum), ""},
-		"late records":           {late, overAll(hours, sum), ""},
+		"after a filter":         {filtered, overAll(hours, sumOfAmounts), ""},
+		"after ProcessWindow":    {finalSums, overAll(hours, sumOfAmounts), ""},
+		"late records":           {late, overAll(hours, sumOfAmounts), ""},
 		"running sum, retracted": {firstSums(visits, allowLate, negate), totals, ""},
 		"ranking of retractions": {firstSums(minutes, allowLate, negate), overAll(hours, topFour), "ranks the retractions"},
 		"ranking with deletions": {firstSums(visits, allowLate, negate), overAll(hours, topFour, latest, deleteWhen), ""},
-		"emptied sum":            {firstSums(minutes, allowLate, latest, deleteWhen), overAll(hours, sum, latest), ""},
-		"emptied maximum":        {peaks(), overAll(hours, sum, latest), "all deleted"},
-		"emptied, retracted":     {peaks(negate), overAll(hours, sum, latest, deleteWhen), ""},
+		"emptied sum":            {firstSums(minutes, allowLate, latest, deleteWhen), overAll(hours, sumOfAmounts, latest), ""},
+		"emptied maximum":        {peaks(), overAll(hours, sumOfAmounts, latest), "all deleted"},
+		"emptied, retracted":     {peaks(negate), overAll(hours, sumOfAmounts, latest, deleteWhen), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(c.second(c.first(input(j)))) }), c.want)
+			wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(c.second(c.first(readEvents(j))), "out") }), c.want)
 		})
 	}
 }
@@ -125,15 +125,15 @@ func TestRemediesForResultsThatFireAgain(t *testing.T) {
 		want          string
 	}{
 		"maximum":  {overAll(hours, agg.Max(amount)), overAll(hours, agg.Max(amount)), "7"},
-		"LatestBy": {overAll(hours, sum, stream.Intended()), overAll(hours, sum, latest, allowLate), "13"},
-		"Intended": {overAll(hours, sum, latest), overAll(hours, sum, latest, stream.Intended()), "13"},
+		"LatestBy": {overAll(hours, sumOfAmounts, stream.Intended()), overAll(hours, sumOfAmounts, latest, allowLate), "13"},
+		"Intended": {overAll(hours, sumOfAmounts, latest), overAll(hours, sumOfAmounts, latest, stream.Intended()), "13"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			start := func(second func(events) events) *streamtest.Harness[event, event] {
 				return streamtest.New(t, func(in events) events { return second(sums(in, "first", minutes, allowLate)) })
 			}
 			h := start(c.before)
-			for _, e := range series("home", 54, 66) {
+			for _, e := range eachSecond("home", 54, 66) {
 				h.PushAt(timeOf(e), e)
 			}
 			stored := h.Snapshot()
@@ -153,9 +153,9 @@ func TestSinksThatKeepReplacedRowsAreRefused(t *testing.T) {
 	type writer = func(events, ...stream.Option)
 	row := func(e event, emit func(event)) { emit(e) }
 	insertInto, upsertInto := postgres.InsertInto("log", row), postgres.UpsertInto("out", row)
-	multi := func(targets ...postgres.Target[event]) writer { return to(postgres.MultiSink(targets)) }
-	insert, upsert := to(postgres.Sink[event]("out")), to(postgres.UpsertSink[event]("out"))
-	topic := to(kafka.KeyedSink("out", func(e event) []byte { return []byte(e.Key) }, codec.JSON[event]()))
+	multi := func(targets ...postgres.Target[event]) writer { return toSink(postgres.MultiSink(targets)) }
+	insert, upsert := toSink(postgres.Sink[event]("out")), toSink(postgres.UpsertSink[event]("out"))
+	topic := toSink(kafka.KeyedSink("out", func(e event) []byte { return []byte(e.Key) }, codec.JSON[event]()))
 	compacted := func(s events, opts ...stream.Option) {
 		rows := stream.Map(s, func(e event) connector.Upsert[int64, event] {
 			return connector.Upsert[int64, event]{Key: e.At, Value: &e}
@@ -172,7 +172,7 @@ func TestSinksThatKeepReplacedRowsAreRefused(t *testing.T) {
 		"Sink":                      {revised, insert, inserts},
 		"Sink, early results":       {firstSums(hours, early), insert, inserts},
 		"Sink, sessions":            {merged, insert, "stream.Retract"},
-		"TwoPhaseSink":              {revised, to(postgres.TwoPhaseSink[event]("out")), inserts},
+		"TwoPhaseSink":              {revised, toSink(postgres.TwoPhaseSink[event]("out")), inserts},
 		"InsertInto":                {revised, multi(insertInto), inserts},
 		"InsertInto and UpsertInto": {revised, multi(insertInto, upsertInto), ""},
 		"UpsertSink":                {revised, upsert, ""},
@@ -190,18 +190,18 @@ func TestSinksThatKeepReplacedRowsAreRefused(t *testing.T) {
 		"sessions that only grow":   {firstSums(window.Session(time.Minute, window.ProcessingTime()), early), upsert, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantRefusal(t, refusalOf(t, func(j *stream.Job) { c.sink(c.windows(input(j))) }), c.want)
-			wantRefusal(t, refusalOf(t, func(j *stream.Job) { c.sink(c.windows(input(j)), stream.Intended()) }))
+			wantRefusal(t, refusalOf(t, func(j *stream.Job) { c.sink(c.windows(readEvents(j))) }), c.want)
+			wantRefusal(t, refusalOf(t, func(j *stream.Job) { c.sink(c.windows(readEvents(j)), stream.Intended()) }))
 		})
 	}
 }
 
-func to[C any](sink connector.Sink[event, C]) func(events, ...stream.Option) {
+func toSink[C any](sink connector.Sink[event, C]) func(events, ...stream.Option) {
 	return func(s events, opts ...stream.Option) { stream.To(s, "out", sink, opts...) }
 }
 
 func TestRunnerRefusesASumOfRunningTotals(t *testing.T) {
-	_, err := runner.Start(t.Context(), "test", func(j *stream.Job) { discard(overAll(hours, sum)(totals(input(j)))) })
+	_, err := runner.Start(t.Context(), "test", func(j *stream.Job) { discard(overAll(hours, sumOfAmounts)(totals(readEvents(j))), "out") })
 	wantRefusal(t, err, "replaces the previous result")
 }
 
@@ -209,7 +209,7 @@ func TestWindowsWithoutWatermarksNeedToBeIntended(t *testing.T) {
 	endless := datagen.Source(-1, func(i int64) event { return event{At: i} }, datagen.Timestamps(func(i int64) time.Time { return time.Unix(i, 0) }))
 	refusal := func(strategy []watermark.Strategy[event], opts ...stream.Option) error {
 		return refusalOf(t, func(j *stream.Job) {
-			discard(sums(stream.From(j, "in", endless, strategy...), "first", minutes, opts...))
+			discard(sums(stream.From(j, "in", endless, strategy...), "first", minutes, opts...), "out")
 		})
 	}
 	wantRefusal(t, refusal(nil), "never fire", "add watermark.Bounded(")
@@ -222,7 +222,7 @@ func TestWindowsWithoutWatermarksNeedToBeIntended(t *testing.T) {
 
 func TestIntendedIsRefusedWhereItCannotApply(t *testing.T) {
 	err := refusalOf(t, func(j *stream.Job) {
-		discard(stream.Map(input(j), func(e event) event { return e }, stream.Intended()))
+		discard(stream.Map(readEvents(j), func(e event) event { return e }, stream.Intended()), "out")
 	})
 	if err == nil || !strings.Contains(err.Error(), "stream.Intended is an option of aggregates") {
 		t.Errorf("got the error %v", err)

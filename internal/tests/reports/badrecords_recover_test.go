@@ -1,6 +1,6 @@
 //go:build long
 
-package badrecords
+package reports
 
 import (
 	"errors"
@@ -18,8 +18,8 @@ import (
 )
 
 // recovering returns f with a recover that swallows every panic.
-func recovering(f function[int64]) function[int64] {
-	return func(c *ctx, n int64) error {
+func recovering(f numberFunction[int64]) numberFunction[int64] {
+	return func(c *numberCtx, n int64) error {
 		defer func() { _ = recover() }()
 		return f(c, n)
 	}
@@ -38,10 +38,10 @@ func TestRecoverKeepsExactlyOnce(t *testing.T) {
 	for name, first := range map[string]func(numbers) numbers{
 		"FlatMap": func(s numbers) numbers { return stream.FlatMap(s, expand) },
 		"Emit": func(s numbers) numbers {
-			return stream.Process(keyed(s), "first", recovering(func(c *ctx, n int64) error { expand(n, c.Emit); return nil }).construct)
+			return stream.Process(byNumber(s), "first", recovering(func(c *numberCtx, n int64) error { expand(n, c.Emit); return nil }).construct)
 		},
 		"EmitTo": func(s numbers) numbers {
-			return stream.SideOutput(stream.Process(keyed(s), "first", recovering(func(c *ctx, n int64) error {
+			return stream.SideOutput(stream.Process(byNumber(s), "first", recovering(func(c *numberCtx, n int64) error {
 				expand(n, func(n int64) { stream.EmitTo(c, side, n) })
 				return nil
 			}).construct), side)
@@ -57,12 +57,12 @@ func TestRecoverKeepsExactlyOnce(t *testing.T) {
 					return nil
 				}
 				before, after := collect.NewExactlyOnce[int64](), collect.NewExactlyOnce[int64]()
-				err := run(t, func(j *stream.Job) {
+				err := runQuietly(t, func(j *stream.Job) {
 					j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), Interval: 100 * time.Millisecond})
 					j.Restarts(checkpoint.FixedDelay{Attempts: 1, Delay: time.Millisecond})
-					s := first(read(j, records))
+					s := first(readNumbers(j, records))
 					stream.To(s, "before", before)
-					stream.To(operators[later](s, once), "after", after)
+					stream.To(failingOperators[later](s, once), "after", after)
 				})
 				if want := upTo(records * each); err != nil || !slices.Equal(before.Values(), want) || !slices.Equal(after.Values(), want) {
 					t.Errorf("committed %d and %d records, want %d in both sinks; error: %v", before.Len(), after.Len(), len(want), err)
@@ -74,14 +74,14 @@ func TestRecoverKeepsExactlyOnce(t *testing.T) {
 
 // The job has no checkpoints, so no snapshot would notice the damaged state.
 func TestExhaustedMemoryIsNeitherRecoveredNorDiverted(t *testing.T) {
-	for _, wrap := range []func(function[int64]) function[int64]{recovering, func(f function[int64]) function[int64] { return f }} {
+	for _, wrap := range []func(numberFunction[int64]) numberFunction[int64]{recovering, func(f numberFunction[int64]) numberFunction[int64] { return f }} {
 		diverted, large := collect.New[stream.Failure[int64]](), make([]byte, 1<<20)
-		err := run(t, func(j *stream.Job) {
-			s := stream.Process(keyed(read(j, 40)), "op", func(r *state.Registry) function[int64] {
+		err := runQuietly(t, func(j *stream.Job) {
+			s := stream.Process(byNumber(readNumbers(j, 40)), "op", func(r *state.Registry) numberFunction[int64] {
 				value := state.ValueIn[[]byte](r, "value")
-				return wrap(func(*ctx, int64) error { return value.Set(large) })
-			}, stream.FailuresTo(failures))
-			stream.To(stream.SideOutput(s, failures), "diverted", diverted)
+				return wrap(func(*numberCtx, int64) error { return value.Set(large) })
+			}, stream.FailuresTo(failedNumbers))
+			stream.To(stream.SideOutput(s, failedNumbers), "diverted", diverted)
 		}, runner.WithOption("state.backend.heap.memory", "16 mb"))
 		if !errors.Is(err, memory.ErrBudget) || diverted.Len() > 0 {
 			t.Errorf("got %v and %d diverted records, want ErrBudget and none", err, diverted.Len())
@@ -90,10 +90,11 @@ func TestExhaustedMemoryIsNeitherRecoveredNorDiverted(t *testing.T) {
 }
 
 func TestRecoveredMisuseOfATagFailsTheJob(t *testing.T) {
-	requireHeadline(t, run(t, func(j *stream.Job) {
-		discard(stream.SideOutput(stream.Process(keyed(read(j, 1)), "op", recovering(func(c *ctx, _ int64) error {
+	requireHeadline(t, runQuietly(t, func(j *stream.Job) {
+		discard(stream.SideOutput(stream.Process(byNumber(readNumbers(j, 1)), "op", recovering(func(c *numberCtx, _ int64) error {
 			stream.EmitTo(c, stream.NewTag[string]("side"), "text")
 			return nil
-		}).construct), stream.NewTag[int64]("side")))
+		}).construct), stream.NewTag[int64]("side")), "out")
+
 	}), "expects another type")
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package reasons
+package reports
 
 import (
 	"slices"
@@ -20,10 +20,10 @@ import (
 
 func TestEachBalanceExplainsItsDifference(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := startEmbedded(t, build(t, func(j *stream.Job) {
-			in := source(j, "in", inputSize, numbered("k"))
-			discard(stream.TryFilter(in, func(e event) (bool, error) { return e.At < 5, nil }, stream.ID("early")), "early-out")
-			sum(stream.Map(in, func(e event) event { return event{At: e.At} }), "sum", window.Tumbling(time.Hour), 1)
+		j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+			in := generatedEvents(j, "in", inputSize, numbered("k"))
+			toReportingSink(stream.TryFilter(in, func(e event) (bool, error) { return e.At < 5, nil }, stream.ID("early")), "early-out")
+			sumInWindows(stream.Map(in, func(e event) event { return event{At: e.At} }), "sum", window.Tumbling(time.Hour), 1)
 			rows := table.Latest(byKey(in), "rows")
 			joined := table.JoinOn(rows, rows, "joined", func(e event) (string, bool) { return e.Key, true }, firstOf)
 			groups := table.GroupBy(joined, "groups", func(event) int { return 0 }, agg.Count[event]())

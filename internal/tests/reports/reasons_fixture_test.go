@@ -1,6 +1,6 @@
 //go:build long
 
-package reasons
+package reports
 
 import (
 	"context"
@@ -26,27 +26,9 @@ import (
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
-// event is the record of all jobs. At counts seconds.
-type event struct {
-	Key string
-	At  int64
-}
-
-type (
-	events = stream.Stream[event]
-	keyed  = stream.Keyed[string, event]
-)
-
-func (e event) key() string     { return e.Key }
-func (e event) time() time.Time { return time.Unix(e.At, 0) }
-
-func inOrder() watermark.Strategy[event] { return watermark.Monotonous(event.time) }
-func byKey(s events) keyed               { return stream.KeyBy(s, event.key) }
-
-func both(first, second events) stream.Connected[keyed, keyed] {
+func bothByKey(first, second events) stream.Connected[keyedEvents, keyedEvents] {
 	return stream.Connect(byKey(first), byKey(second))
 }
 
@@ -54,17 +36,17 @@ func firstOf(a, _ event) event             { return a }
 func firstOfOuter(a event, _ *event) event { return a }
 func never(event) bool                     { return false }
 
-// source emits n events, or events without end if n is negative, at 100 a second.
-func source(j *stream.Job, id string, n int64, generate func(int64) event) events {
+// generatedEvents emits n events, or events without end if n is negative, at 100 a second.
+func generatedEvents(j *stream.Job, id string, n int64, generate func(int64) event) events {
 	return stream.From(j, id, datagen.Source(n, generate, datagen.Rate(100)), inOrder())
 }
 
 // numbered generates events with keys of their own, a second apart.
 func numbered(prefix string) func(int64) event {
-	return func(i int64) event { return event{fmt.Sprint(prefix, i), i} }
+	return func(i int64) event { return event{Key: fmt.Sprint(prefix, i), At: i} }
 }
 
-func discard(s events, id string) { stream.To(s, id, reportingSink{}) }
+func toReportingSink(s events, id string) { stream.To(s, id, reportingSink{}) }
 
 // reportingSink calls report, unless that is nil, for each record, and writes nothing.
 type reportingSink struct {
@@ -99,7 +81,7 @@ func (reportingSink) PreCommit(int64) ([]connector.NoCommit, error) { return nil
 func (reportingSink) Committed(int64) error                         { return nil }
 func (reportingSink) Close() error                                  { return nil }
 
-func build(t *testing.T, define func(*stream.Job)) *graph.Graph {
+func buildGraph(t *testing.T, define func(*stream.Job)) *graph.Graph {
 	t.Helper()
 	j := stream.NewJob("test")
 	define(j)
@@ -115,8 +97,8 @@ func logContent(g *graph.Graph, enabled bool) {
 	}
 }
 
-// job is a running job on either host, with its warnings.
-type job struct {
+// watchedJob is a running job on either host, with its warnings.
+type watchedJob struct {
 	t      *testing.T
 	report func() rest.Report
 	// done is closed when the job has ended with err.
@@ -127,18 +109,18 @@ type job struct {
 	log strings.Builder
 }
 
-func (j *job) Write(line []byte) (int, error) {
+func (j *watchedJob) Write(line []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.log.Write(line)
 }
 
-func (j *job) logger() *slog.Logger {
+func (j *watchedJob) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(j, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
 // warnings returns the lines of the log that have all the parts.
-func (j *job) warnings(parts ...string) []string {
+func (j *watchedJob) warnings(parts ...string) []string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return slices.DeleteFunc(slices.Collect(strings.Lines(j.log.String())), func(line string) bool {
@@ -147,7 +129,7 @@ func (j *job) warnings(parts ...string) []string {
 }
 
 // background calls run until the test ends.
-func (j *job) background(ctx context.Context, run func(context.Context) error) {
+func (j *watchedJob) background(ctx context.Context, run func(context.Context) error) {
 	j.done = make(chan struct{})
 	go func() {
 		defer close(j.done)
@@ -157,9 +139,9 @@ func (j *job) background(ctx context.Context, run func(context.Context) error) {
 }
 
 // startEmbedded suits virtual time.
-func startEmbedded(t *testing.T, g *graph.Graph) *job {
+func startEmbedded(t *testing.T, g *graph.Graph) *watchedJob {
 	recorder := observe.NewRecorder(time.Now)
-	j := &job{t: t, report: recorder.Report}
+	j := &watchedJob{t: t, report: recorder.Report}
 	engine, err := local.New(g, local.Options{Parallelism: 2, Logger: j.logger(), Restart: checkpoint.FixedDelay{}})
 	expect.NoError(t, err)
 	j.background(observe.NewContext(t.Context(), recorder), engine.Run)
@@ -167,8 +149,8 @@ func startEmbedded(t *testing.T, g *graph.Graph) *job {
 }
 
 // startOnCluster reads the report from the gauge that Flink would show.
-func startOnCluster(t *testing.T, g *graph.Graph) *job {
-	j := &job{t: t}
+func startOnCluster(t *testing.T, g *graph.Graph) *watchedJob {
+	j := &watchedJob{t: t}
 	spec := remote.Job{
 		Graph: g, Parallelism: 2, ShareVertices: new(true), Logger: j.logger(),
 		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Minute},
@@ -191,7 +173,7 @@ func startOnCluster(t *testing.T, g *graph.Graph) *job {
 }
 
 // await waits until check returns nil, and otherwise fails with its last error.
-func (j *job) await(check func(rest.Report) error) rest.Report {
+func (j *watchedJob) await(check func(rest.Report) error) rest.Report {
 	j.t.Helper()
 	ctx, cancel := context.WithTimeout(j.t.Context(), 2*time.Minute)
 	defer cancel()
@@ -213,7 +195,7 @@ func (j *job) await(check func(rest.Report) error) rest.Report {
 }
 
 // awaitFinding waits for the finding of a rule.
-func (j *job) awaitFinding(rule string) (r rest.Report, finding rest.Finding) {
+func (j *watchedJob) awaitFinding(rule string) (r rest.Report, finding rest.Finding) {
 	j.t.Helper()
 	r = j.await(func(r rest.Report) error {
 		i := slices.IndexFunc(r.Findings, func(x rest.Finding) bool { return x.Rule == rule })
@@ -226,13 +208,13 @@ func (j *job) awaitFinding(rule string) (r rest.Report, finding rest.Finding) {
 	return r, finding
 }
 
-func (j *job) finish() {
+func (j *watchedJob) finish() {
 	j.t.Helper()
 	<-j.done
 	expect.NoError(j.t, j.err)
 }
 
-func (j *job) wantWarnings(n int, parts ...string) {
+func (j *watchedJob) wantWarnings(n int, parts ...string) {
 	j.t.Helper()
 	if got := len(j.warnings(parts...)); got != n {
 		j.t.Errorf("%d warnings have %q, want %d: %s", got, parts, n, j.warnings())

@@ -1,6 +1,6 @@
 //go:build long
 
-package reasons
+package reports
 
 import (
 	"errors"
@@ -23,38 +23,38 @@ import (
 
 const noPartnerWarning = "a join has found no partner"
 
-var numbers = regexp.MustCompile(` [0-9,]+ `)
+var printedNumber = regexp.MustCompile(` [0-9,]+ `)
 
-type joinFunc func(in stream.Connected[keyed, keyed], first, second events) events
+type joinFunc func(in stream.Connected[keyedEvents, keyedEvents], first, second events) events
 
 var joins = map[string]joinFunc{
-	"interval": func(in stream.Connected[keyed, keyed], _, _ events) events {
+	"interval": func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 		return stream.IntervalJoin(in, "paid", 0, time.Minute, firstOf)
 	},
-	"left interval": func(in stream.Connected[keyed, keyed], _, _ events) events {
+	"left interval": func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 		return stream.LeftIntervalJoin(in, "paid", 0, time.Minute, firstOfOuter)
 	},
-	"left temporal": func(in stream.Connected[keyed, keyed], _, _ events) events {
+	"left temporal": func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 		return stream.LeftTemporalJoin(in, "paid", time.Hour, firstOfOuter)
 	},
-	"latest": func(in stream.Connected[keyed, keyed], _, _ events) events {
+	"latest": func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 		return stream.LatestJoin(in, "paid", stream.KeepForever, firstOf)
 	},
-	"window": func(in stream.Connected[keyed, keyed], _, _ events) events {
+	"window": func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 		return stream.WindowJoin(in, "paid", window.Tumbling(time.Minute), firstOf)
 	},
-	"window in processing time": func(in stream.Connected[keyed, keyed], _, _ events) events {
+	"window in processing time": func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 		return stream.WindowJoin(in, "paid", window.Tumbling(time.Second, window.ProcessingTime()), firstOf)
 	},
-	"enrich": func(_ stream.Connected[keyed, keyed], first, second events) events {
+	"enrich": func(_ stream.Connected[keyedEvents, keyedEvents], first, second events) events {
 		return table.Enrich(byKey(first), table.Latest(byKey(second), "rows"), "paid", firstOfOuter)
 	},
-	"tables": func(_ stream.Connected[keyed, keyed], first, second events) events {
+	"tables": func(_ stream.Connected[keyedEvents, keyedEvents], first, second events) events {
 		orders, payments := table.Latest(byKey(first), "order-rows"), table.Latest(byKey(second), "payment-rows")
 		table.To(table.Join(orders, payments, "paid", firstOf), "rows", collect.New[table.Upsert[string, event]]())
 		return first
 	},
-	"tables by a foreign key": func(_ stream.Connected[keyed, keyed], first, second events) events {
+	"tables by a foreign key": func(_ stream.Connected[keyedEvents, keyedEvents], first, second events) events {
 		orders, payments := table.Latest(byKey(first), "order-rows"), table.Latest(byKey(second), "payment-rows")
 		own := func(e event) (string, bool) { return e.Key, true }
 		paid := table.LeftJoinOn(orders, payments, "paid", own, firstOfOuter)
@@ -65,15 +65,15 @@ var joins = map[string]joinFunc{
 
 // joinOf joins n orders, whose keys begin with "A-", with 50 payments. Only one payment can have such a key.
 func joinOf(t *testing.T, join joinFunc, n int64, onePair bool) *graph.Graph {
-	return build(t, func(j *stream.Job) {
-		orders := source(j, "orders", n, numbered("A-"))
-		payments := source(j, "payments", 50, func(i int64) event {
+	return buildGraph(t, func(j *stream.Job) {
+		orders := generatedEvents(j, "orders", n, numbered("A-"))
+		payments := generatedEvents(j, "payments", 50, func(i int64) event {
 			if onePair && i == 7 {
 				return numbered("A-")(i)
 			}
 			return numbered("a-")(i)
 		})
-		discard(join(both(orders, payments), orders, payments), "out")
+		toReportingSink(join(bothByKey(orders, payments), orders, payments), "out")
 	})
 }
 
@@ -108,7 +108,7 @@ func TestJoinWithOnePairIsNotReported(t *testing.T) {
 
 func TestJoinIsNotReportedBeforeItHasHadTheTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := startEmbedded(t, joinOf(t, func(in stream.Connected[keyed, keyed], _, _ events) events {
+		j := startEmbedded(t, joinOf(t, func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 			return stream.IntervalJoin(in, "paid", 0, time.Hour, firstOf)
 		}, -1, false))
 		<-time.After(30 * time.Second) // An hour of event time takes 36 s.
@@ -119,8 +119,8 @@ func TestJoinIsNotReportedBeforeItHasHadTheTime(t *testing.T) {
 
 func TestWarningsHideKeysOnBothHosts(t *testing.T) {
 	t.Parallel()
-	for _, start := range []func(*testing.T, *graph.Graph) *job{startEmbedded, startOnCluster} {
-		g := joinOf(t, func(in stream.Connected[keyed, keyed], _, _ events) events {
+	for _, start := range []func(*testing.T, *graph.Graph) *watchedJob{startEmbedded, startOnCluster} {
+		g := joinOf(t, func(in stream.Connected[keyedEvents, keyedEvents], _, _ events) events {
 			return stream.TemporalJoin(in, "paid", stream.KeepForever, firstOf)
 		}, 10, false)
 		logContent(g, false)
@@ -135,7 +135,7 @@ func TestWarningsHideKeysOnBothHosts(t *testing.T) {
 
 func TestShortJobReportsAJoinWithoutPairsOnBothHosts(t *testing.T) {
 	t.Parallel()
-	for _, start := range []func(*testing.T, *graph.Graph) *job{startEmbedded, startOnCluster} {
+	for _, start := range []func(*testing.T, *graph.Graph) *watchedJob{startEmbedded, startOnCluster} {
 		for onePair, want := range map[bool]int{false: 1, true: 0} {
 			j := start(t, joinOf(t, joins["interval"], 10, onePair))
 			j.finish()
@@ -153,10 +153,10 @@ func TestFindingNamesTheOperatorAtWhichTheStreamEnds(t *testing.T) {
 			return stream.Filter(in, never, stream.ID("op"))
 		},
 		"`op`, which has received N records and is at the watermark": func(in events) events {
-			return stream.WindowJoin(both(in, in), "op", window.Tumbling(24*time.Hour), firstOf)
+			return stream.WindowJoin(bothByKey(in, in), "op", window.Tumbling(24*time.Hour), firstOf)
 		},
 		"`op`, which has received N records, but none on its second input": func(in events) events {
-			return stream.IntervalJoin(both(in, stream.Filter(in, never)), "op", 0, time.Second, firstOf)
+			return stream.IntervalJoin(bothByKey(in, stream.Filter(in, never)), "op", 0, time.Second, firstOf)
 		},
 		"`op`, which has received N records, with N dropped without a valid version": func(in events) events {
 
@@ -165,12 +165,12 @@ func TestFindingNamesTheOperatorAtWhichTheStreamEnds(t *testing.T) {
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			j := startEmbedded(t, build(t, func(j *stream.Job) {
-				discard(stream.Map(add(source(j, "in", -1, numbered("a-"))), func(e event) event { return e }), "out")
+			j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+				toReportingSink(stream.Map(add(generatedEvents(j, "in", -1, numbered("a-"))), func(e event) event { return e }), "out")
 			}))
 			r, finding := j.awaitFinding("no-results")
 			want = "No results: `out` has received nothing, and the stream ends at " + want
-			summary := numbers.ReplaceAllString(finding.Summary, " N ")
+			summary := printedNumber.ReplaceAllString(finding.Summary, " N ")
 			if !strings.HasPrefix(summary, want) || finding.Level != rest.LevelInfo {
 				t.Errorf("got %+v, want %q", finding, want)
 			}
@@ -186,15 +186,15 @@ func TestRecordsThatATemporalJoinDropsAreReported(t *testing.T) {
 	var orders, rates []event
 	for hour := range int64(7 * 24) {
 		for _, currency := range []string{"USD", "GBP", "CHF", "ISK"} {
-			orders = append(orders, event{currency, hour * 3600})
+			orders = append(orders, event{Key: currency, At: hour * 3600})
 			if hour == 0 || currency != "ISK" {
-				rates = append(rates, event{currency, hour * 3600})
+				rates = append(rates, event{Key: currency, At: hour * 3600})
 			}
 		}
 	}
-	j := startEmbedded(t, build(t, func(j *stream.Job) {
-		in := both(stream.FromSlice(j, "orders", orders, inOrder()), stream.FromSlice(j, "rates", rates, inOrder()))
-		discard(stream.TemporalJoin(in, "convert", 24*time.Hour, firstOf), "out")
+	j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+		in := bothByKey(stream.FromSlice(j, "orders", orders, inOrder()), stream.FromSlice(j, "rates", rates, inOrder()))
+		toReportingSink(stream.TemporalJoin(in, "convert", 24*time.Hour, firstOf), "out")
 	}))
 	j.finish()
 	if len(j.warnings("had no version", "operator=convert", "key ISK", "retention: 24h")) == 0 {
@@ -211,11 +211,11 @@ func TestRecordsThatATemporalJoinDropsAreReported(t *testing.T) {
 // The source of prices is idle while the orders move on, so its second price is late.
 func TestLateVersionOfATemporalJoinIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := startEmbedded(t, build(t, func(j *stream.Job) {
-			orders := source(j, "orders", -1, func(i int64) event { return event{"tea", i} })
-			slow := datagen.Source(-1, func(i int64) event { return event{"tea", 50 * i} }, datagen.Rate(0.1))
+		j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+			orders := generatedEvents(j, "orders", -1, func(i int64) event { return event{Key: "tea", At: i} })
+			slow := datagen.Source(-1, func(i int64) event { return event{Key: "tea", At: 50 * i} }, datagen.Rate(0.1))
 			prices := stream.From(j, "prices", slow, inOrder().Idle(time.Second))
-			discard(stream.TemporalJoin(both(orders, prices), "price", stream.KeepForever, firstOf), "out")
+			toReportingSink(stream.TemporalJoin(bothByKey(orders, prices), "price", stream.KeepForever, firstOf), "out")
 		}))
 		r := j.awaitWarning("versions of a temporal join arrived late", "operator=price", "key tea", "Idle")
 		if r.Totals.RecordsLate != 0 || r.Totals.RecordsSkipped != 0 {
@@ -227,10 +227,10 @@ func TestLateVersionOfATemporalJoinIsReported(t *testing.T) {
 // A producer writes local times without a zone.
 func TestEventTimeThatIsHoursAheadIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := startEmbedded(t, build(t, func(j *stream.Job) {
-			local := func(int64) event { return event{"shop", time.Now().Add(8*time.Hour + time.Second).Unix()} }
-			strategy := watermark.Bounded(time.Second, event.time)
-			discard(stream.From(j, "sales", datagen.Source(-1, local, datagen.Rate(50)), strategy), "out")
+		j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+			local := func(int64) event { return event{Key: "shop", At: time.Now().Add(8*time.Hour + time.Second).Unix()} }
+			strategy := watermark.Bounded(time.Second, timeOf)
+			toReportingSink(stream.From(j, "sales", datagen.Source(-1, local, datagen.Rate(50)), strategy), "out")
 		}))
 		j.awaitFinding("time-ahead")
 		<-time.After(10 * time.Second)
@@ -243,7 +243,7 @@ func TestEventTimeThatIsHoursAheadIsReported(t *testing.T) {
 	})
 }
 
-func (j *job) awaitWarning(parts ...string) rest.Report {
+func (j *watchedJob) awaitWarning(parts ...string) rest.Report {
 	j.t.Helper()
 	return j.await(func(rest.Report) error {
 		if len(j.warnings(parts...)) == 0 {
@@ -265,9 +265,9 @@ func (k loudKey) String() string {
 
 func TestJoinWithPairsFormatsNoKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := startEmbedded(t, build(t, func(j *stream.Job) {
-			in := stream.KeyBy(source(j, "in", 10, numbered("a-")), func(e event) loudKey { return loudKey{e.Key} })
-			discard(stream.IntervalJoin(stream.Connect(in, in), "paid", 0, time.Minute, firstOf), "out")
+		j := startEmbedded(t, buildGraph(t, func(j *stream.Job) {
+			in := stream.KeyBy(generatedEvents(j, "in", 10, numbered("a-")), func(e event) loudKey { return loudKey{e.Key} })
+			toReportingSink(stream.IntervalJoin(stream.Connect(in, in), "paid", 0, time.Minute, firstOf), "out")
 		}))
 		j.finish()
 		if n := loudKeyCalls.Load(); n > 0 {

@@ -1,6 +1,6 @@
 //go:build long
 
-package leaks
+package reports
 
 import (
 	"context"
@@ -45,7 +45,7 @@ func TestRealJetStream(t *testing.T) {
 			stream.To(s, "op", jetstream.Sink("S", "s.out", codec.JSON[login](), append(opts, newStream(t))...))
 		})
 	}
-	search(t, map[string]scenario{
+	searchForMarker(t, map[string]leakScenario{
 		"source":       {read(), bad.cause, true},
 		"source skips": {read(jetstream.SkipUndecodable()), bad.cause, false},
 		"sink":         {write(), "NaN", true},
@@ -82,16 +82,18 @@ func TestRealPostgres(t *testing.T) {
 	write := func(column string, opts ...postgres.Option) func(*testing.T) func(*stream.Job) {
 		return func(t *testing.T) func(*stream.Job) {
 			sink := postgres.Sink[row]("users", append(opts, newSchema(t, "CREATE TABLE users (name "+column+")"))...)
-			return func(j *stream.Job) { stream.To(stream.FromSlice(j, "in", []row{{text}, {text}}), "op", sink) }
+			return func(j *stream.Job) {
+				stream.To(stream.FromSlice(j, "in", []row{{markedText}, {markedText}}), "op", sink)
+			}
 		}
 	}
 	read := func(t *testing.T) func(*stream.Job) {
-		url := newSchema(t, "CREATE TABLE payments (id text PRIMARY KEY, cents bigint); INSERT INTO payments VALUES ('"+text+"', "+marker+")")
+		url := newSchema(t, "CREATE TABLE payments (id text PRIMARY KEY, cents bigint); INSERT INTO payments VALUES ('"+markedText+"', "+marker+")")
 		return func(j *stream.Job) {
 			table.Serve(postgres.Table[string, struct{ Cents int8 }](postgres.Open(j, "op", url), "payments"), "view", nil)
 		}
 	}
-	search(t, map[string]scenario{
+	searchForMarker(t, map[string]leakScenario{
 		"duplicate":   {write("text UNIQUE"), `constraint "users_name_key"`, true},
 		"check":       {write("text CHECK (name = '')"), `constraint "users_name_check"`, true},
 		"type":        {write("inet"), "inet", true},

@@ -1,6 +1,6 @@
 //go:build long
 
-package leaks
+package reports
 
 import (
 	"encoding/binary"
@@ -43,7 +43,7 @@ func withSchema(t *testing.T, schema sr.Schema) *registry.Registry {
 }
 
 func readValue[T any](t *testing.T, values codec.Codec[T], value string) func(*stream.Job) {
-	source := kafka.Source("in", values, topicWith(t, text, value))
+	source := kafka.Source("in", values, topicWith(t, markedText, value))
 	return func(j *stream.Job) { discard(stream.From(j, "op", source), "out") }
 }
 
@@ -73,7 +73,7 @@ func TestCodecsOfKafka(t *testing.T) {
 			return func(j *stream.Job) { discard(stream.From(j, "op", source), "out") }
 		}
 	}
-	search(t, map[string]scenario{
+	searchForMarker(t, map[string]leakScenario{
 		"registry Avro": {avro, `column "Cents"`, true},
 		"registry JSON": {json, "Cents of type int8", true},
 		"Protobuf JSON": {message, "invalid value", true},

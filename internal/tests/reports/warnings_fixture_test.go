@@ -1,51 +1,33 @@
 //go:build long
 
-package warnings
+package reports
 
 import (
 	"bytes"
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
-// event is the record of all jobs. At is its event time in seconds.
-type event struct {
-	Key   string
-	N, At int64
-}
-
-type events = stream.Stream[event]
-
-func keyOf(e event) string { return e.Key }
-func amount(e event) int64 { return e.N }
-
-func timeOf(e event) time.Time { return time.Unix(e.At, 0) }
-
-// series returns an event with the amount 1 for each second from first up to end.
-func series(key string, first, end int64) (all []event) {
+// eachSecond returns an event with the amount 1 for each second from first up to end.
+func eachSecond(key string, first, end int64) (all []event) {
 	for at := first; at < end; at++ {
 		all = append(all, event{key, 1, at})
 	}
 	return all
 }
 
-func input(j *stream.Job, all ...event) events {
-	return stream.FromSlice(j, "in", all, watermark.Monotonous(timeOf))
+func readEvents(j *stream.Job, all ...event) events {
+	return stream.FromSlice(j, "in", all, inOrder())
 }
 
-func discard(s events) { stream.To(s, "out", connector.Discard[event]()) }
-
-// finish runs a bounded job as a program does, and returns its results and the warnings in its log.
-func finish(t *testing.T, build func(*stream.Job) events, opts ...runner.Option) (results []event, warnings string) {
+// runToEnd runs a bounded job as a program does, and returns its results and the warnings in its log.
+func runToEnd(t *testing.T, build func(*stream.Job) events, opts ...runner.Option) (results []event, warnings string) {
 	t.Helper()
 	var log bytes.Buffer
 	out := collect.New[event]()

@@ -1,6 +1,6 @@
 //go:build long
 
-package warnings
+package reports
 
 import (
 	"fmt"
@@ -15,21 +15,21 @@ import (
 )
 
 var (
-	minutes = window.Tumbling(time.Minute)
-	hours   = window.Tumbling(time.Hour)
-	recent  = window.Sliding(5*time.Minute, time.Minute)
-	sum     = agg.Sum(amount)
-	topFour = agg.Top(4, amount)
+	minutes      = window.Tumbling(time.Minute)
+	hours        = window.Tumbling(time.Hour)
+	recent       = window.Sliding(5*time.Minute, time.Minute)
+	sumOfAmounts = agg.Sum(amount)
+	topFour      = agg.Top(4, amount)
 )
 
 // sums adds up the amounts of each key and window. At is the end of the window.
 func sums(s events, id string, w window.Assigner, opts ...stream.Option) events {
-	return stream.Aggregate(stream.KeyBy(s, keyOf), id, w, sum,
+	return stream.Aggregate(stream.KeyBy(s, keyOf), id, w, sumOfAmounts,
 		func(key string, w window.Span, n int64) event { return event{key, n, w.End / 1000} }, opts...)
 }
 
 func totals(s events) events {
-	return stream.RunningAggregate(stream.KeyBy(s, keyOf), "totals", sum,
+	return stream.RunningAggregate(stream.KeyBy(s, keyOf), "totals", sumOfAmounts,
 		func(key string, n int64) event { return event{Key: key, N: n} })
 }
 
@@ -53,14 +53,16 @@ func league(event) string { return "league" }
 
 // confluentinc/kafka-tutorials#362: a user changes the one window of a ranking of counts to a sliding window.
 func TestRankingOfSlidingCountsIsRefused(t *testing.T) {
-	clicks := slices.Concat(series("old", 0, 50), series("home", 300, 330), series("cart", 330, 350))
+	clicks := slices.Concat(eachSecond("old", 0, 50), eachSecond("home", 300, 330), eachSecond("cart", 330, 350))
 	ranking := func(w window.Assigner) func(*stream.Job) events {
-		return func(j *stream.Job) events { return overAll(w, topFour)(sums(input(j, clicks...), "count", recent)) }
+		return func(j *stream.Job) events {
+			return overAll(w, topFour)(sums(readEvents(j, clicks...), "count", recent))
+		}
 	}
-	wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(ranking(recent)(j)) }), "overlap_test.go:",
+	wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(ranking(recent)(j), "out") }), "warnings_overlap_test.go:",
 		`"second": it counts several results of each key of "count"`, "tumbling windows of 1m0s")
 
-	got, warnings := finish(t, ranking(minutes))
+	got, warnings := runToEnd(t, ranking(minutes))
 	wantWarning(t, warnings)
 	if want := (event{Key: "[{home 30 360} {cart 20 360}]", At: 360}); !slices.Contains(got, want) {
 		t.Errorf("the rankings %v lack %v", got, want)
@@ -69,12 +71,12 @@ func TestRankingOfSlidingCountsIsRefused(t *testing.T) {
 
 // confluentinc/ksql#403: a leaderboard ranks running totals. docs/jobs/testdata/rankings has the remedy.
 func TestRankingOfRunningTotalsIsRefused(t *testing.T) {
-	points := slices.Concat(series("ann", 0, 30), series("bob", 30, 50), series("cyd", 50, 60))
-	build := func(j *stream.Job) events { return runningTop(3, league)(totals(input(j, points...))) }
-	wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(build(j)) }), "overlap_test.go:",
+	points := slices.Concat(eachSecond("ann", 0, 30), eachSecond("bob", 30, 50), eachSecond("cyd", 50, 60))
+	build := func(j *stream.Job) events { return runningTop(3, league)(totals(readEvents(j, points...))) }
+	wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(build(j), "out") }), "warnings_overlap_test.go:",
 		`"second": it counts every result of "totals"`, "table.Latest")
 
-	got, warnings := finish(t, build, runner.WithOption("execution.runtime-mode", "BATCH"))
+	got, warnings := runToEnd(t, build, runner.WithOption("execution.runtime-mode", "BATCH"))
 	wantWarning(t, warnings)
 	if want := "[{ann 30 0} {bob 20 0} {cyd 10 0}]"; len(got) != 1 || got[0].Key != want {
 		t.Errorf("batch mode gives %v, want %s", got, want)
@@ -104,26 +106,26 @@ func TestOnlyAggregatesThatMiscountAreRefused(t *testing.T) {
 	}
 	type stats struct{ Sum, Max int64 }
 	maxField := agg.Into(func(s *stats) *int64 { return &s.Max }, agg.Max(amount))
-	sumField := agg.Into(func(s *stats) *int64 { return &s.Sum }, sum)
+	sumField := agg.Into(func(s *stats) *int64 { return &s.Sum }, sumOfAmounts)
 	for name, c := range map[string]struct {
 		first, second func(events) events
 		want          string
 	}{
-		"sum":                     {sliding, overAll(hours, sum), overlap},
-		"intended sum":            {sliding, overAll(hours, sum, stream.Intended()), ""},
-		"intended sum of totals":  {totals, overAll(hours, sum, stream.Intended()), ""},
-		"sum of totals":           {totals, overAll(hours, sum), replace},
-		"sum after a filter":      {filtered, overAll(hours, sum), ""},
-		"sum after a map":         {mapped, overAll(hours, sum), overlap},
-		"sum after Reduce":        {reduced, overAll(hours, sum), ""},
+		"sum":                     {sliding, overAll(hours, sumOfAmounts), overlap},
+		"intended sum":            {sliding, overAll(hours, sumOfAmounts, stream.Intended()), ""},
+		"intended sum of totals":  {totals, overAll(hours, sumOfAmounts, stream.Intended()), ""},
+		"sum of totals":           {totals, overAll(hours, sumOfAmounts), replace},
+		"sum after a filter":      {filtered, overAll(hours, sumOfAmounts), ""},
+		"sum after a map":         {mapped, overAll(hours, sumOfAmounts), overlap},
+		"sum after Reduce":        {reduced, overAll(hours, sumOfAmounts), ""},
 		"sum of the same key":     {sliding, totals, overlap},
-		"sum of one slide":        {sliding, overAll(minutes, sum), ""},
-		"sum of a calendar day":   {weekly, overAll(window.Days(time.UTC), sum), ""},
-		"sum of a calendar month": {weekly, overAll(window.Months(time.UTC), sum), overlap},
-		"sum of tumbling windows": {windowed(minutes), overAll(hours, sum), ""},
-		"sum of late records":     {late, overAll(hours, sum), ""},
-		"sum after state":         {deduped, overAll(hours, sum), ""},
-		"cumulative windows":      {windowed(window.Cumulative(time.Hour, time.Minute)), overAll(hours, sum), "of 1m0s"},
+		"sum of one slide":        {sliding, overAll(minutes, sumOfAmounts), ""},
+		"sum of a calendar day":   {weekly, overAll(window.Days(time.UTC), sumOfAmounts), ""},
+		"sum of a calendar month": {weekly, overAll(window.Months(time.UTC), sumOfAmounts), overlap},
+		"sum of tumbling windows": {windowed(minutes), overAll(hours, sumOfAmounts), ""},
+		"sum of late records":     {late, overAll(hours, sumOfAmounts), ""},
+		"sum after state":         {deduped, overAll(hours, sumOfAmounts), ""},
+		"cumulative windows":      {windowed(window.Cumulative(time.Hour, time.Minute)), overAll(hours, sumOfAmounts), "of 1m0s"},
 		"sliding count windows":   {windowed(window.SlidingCount(5, 1)), overAll(hours, topFour), "table.Latest"},
 		"count windows":           {windowed(window.Count(5)), overAll(hours, topFour), ""},
 		"fields with a sum":       {sliding, overAll(hours, agg.Fields(maxField, sumField)), overlap},
@@ -147,7 +149,7 @@ func TestOnlyAggregatesThatMiscountAreRefused(t *testing.T) {
 		"function of the user":    {totals, reduced, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(c.second(c.first(input(j)))) }), c.want)
+			wantRefusal(t, refusalOf(t, func(j *stream.Job) { discard(c.second(c.first(readEvents(j))), "out") }), c.want)
 		})
 	}
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package leaks
+package reports
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/funcsource"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -26,11 +25,11 @@ import (
 // marker is in every record, key and secret. It is a number, so that it fits each type of field.
 const marker = "7357424299"
 
-// text is a value with the marker that no parser accepts. Its quote tests the escaping of messages.
-const text = `x"y` + marker
+// markedText is a value with the marker that no parser accepts. Its quote tests the escaping of messages.
+const markedText = `x"y` + marker
 
-// scenario provokes one kind of bad record in the operator "op".
-type scenario struct {
+// leakScenario provokes one kind of bad record in the operator "op".
+type leakScenario struct {
 	// prepare creates the input and returns the job.
 	prepare func(t *testing.T) func(*stream.Job)
 	// cause is the part of the message that must remain.
@@ -39,9 +38,9 @@ type scenario struct {
 	canSetAside bool
 }
 
-// search runs each scenario without and with bad-records.log-content. The second run shows that the marker
+// searchForMarker runs each scenario without and with bad-records.log-content. The second run shows that the marker
 // would have been found.
-func search(t *testing.T, scenarios map[string]scenario) {
+func searchForMarker(t *testing.T, scenarios map[string]leakScenario) {
 	for name, s := range scenarios {
 		for _, setAside := range []bool{false, true} {
 			if setAside && !s.canSetAside {
@@ -88,7 +87,7 @@ func (l *logBuffer) String() string {
 var probesURL = regexp.MustCompile(`serving metrics and probes.* url=(\S+)`)
 
 // shown runs the job until it has reported the cause. It returns the log, the answers of the open routes and the error.
-func (s scenario) shown(t *testing.T, opts ...runner.Option) string {
+func (s leakScenario) shown(t *testing.T, opts ...runner.Option) string {
 	t.Helper()
 	var log logBuffer
 	build := s.prepare(t)
@@ -115,7 +114,7 @@ func (s scenario) shown(t *testing.T, opts ...runner.Option) string {
 	}
 	var routes strings.Builder
 	for _, route := range []string{"/metrics", "/healthz", "/readyz"} {
-		body, err := get(t.Context(), probesURL.FindStringSubmatch(log.String())[1]+route)
+		body, err := httpGet(t.Context(), probesURL.FindStringSubmatch(log.String())[1]+route)
 		if err != nil { // A fatal error ends the job, which closes its server.
 			select {
 			case <-job.Done():
@@ -143,8 +142,6 @@ func keepRunning(j *stream.Job) {
 	discard(stream.From(j, "idle", idle), "idle-out")
 }
 
-func discard[T any](s stream.Stream[T], id string) { stream.To(s, id, connector.Discard[T]()) }
-
 func hasEnded(job *runner.Handle) bool {
 	select {
 	case <-job.Done():
@@ -154,7 +151,7 @@ func hasEnded(job *runner.Handle) bool {
 	}
 }
 
-func get(ctx context.Context, url string) ([]byte, error) {
+func httpGet(ctx context.Context, url string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,6 @@
 //go:build long
 
-package leaks
+package reports
 
 import (
 	"bytes"
@@ -43,11 +43,11 @@ type login struct {
 	At       time.Time
 }
 
-var badLogin = login{User: text, Password: text, Score: math.NaN(), At: time.Unix(1, 0)}
+var badLogin = login{User: markedText, Password: markedText, Score: math.NaN(), At: time.Unix(1, 0)}
 
-func userOf(l login) string    { return l.User }
-func userKey(l login) []byte   { return []byte(l.User) }
-func timeOf(l login) time.Time { return l.At }
+func userOf(l login) string         { return l.User }
+func userKey(l login) []byte        { return []byte(l.User) }
+func timeOfLogin(l login) time.Time { return l.At }
 
 // parseUser fails with an error of strconv, which quotes its input.
 func parseUser(l login) (int, error) { return strconv.Atoi(l.User) }
@@ -56,7 +56,7 @@ const notANumber = "invalid syntax"
 
 // logins returns a source that emits the records once.
 func logins(j *stream.Job, all ...login) stream.Stream[login] {
-	return stream.FromSlice(j, "in", all, watermark.Monotonous(timeOf))
+	return stream.FromSlice(j, "in", all, watermark.Monotonous(timeOfLogin))
 }
 
 // onBadLogin returns the preparation of a job that passes badLogin to add.
@@ -81,13 +81,13 @@ func (p keyedParser) Process(_ *stream.Ctx[string, int], l login) error {
 
 func TestOperators(t *testing.T) {
 	t.Parallel()
-	process := func(p keyedParser) scenario {
-		return scenario{cause: notANumber, canSetAside: true, prepare: onBadLogin(func(_ *testing.T, s stream.Stream[login]) {
+	process := func(p keyedParser) leakScenario {
+		return leakScenario{cause: notANumber, canSetAside: true, prepare: onBadLogin(func(_ *testing.T, s stream.Stream[login]) {
 			discard(stream.Process(stream.KeyBy(s, userOf), "op", p.construct), "out")
 		})}
 	}
 	call := func(_ context.Context, l login) (int, error) { return parseUser(l) }
-	search(t, map[string]scenario{
+	searchForMarker(t, map[string]leakScenario{
 		"keyed error": process(keyedParser{}),
 		"keyed panic": process(keyedParser{panics: true}),
 		"map": {cause: notANumber, canSetAside: true, prepare: onBadLogin(func(_ *testing.T, s stream.Stream[login]) {
@@ -98,14 +98,14 @@ func TestOperators(t *testing.T) {
 		})},
 		"waiting call": {cause: "records wait for a retry", prepare: func(*testing.T) func(*stream.Job) {
 			return func(j *stream.Job) {
-				users := stream.KeyBy(stream.FromSlice(j, "in", []string{text}), func(user string) string { return user })
+				users := stream.KeyBy(stream.FromSlice(j, "in", []string{markedText}), func(user string) string { return user })
 				parse := func(_ context.Context, user string) (int, error) { return strconv.Atoi(user) }
 				discard(stream.KeyedAsyncMap(users, "op", parse, stream.AsyncRetryLater(time.Hour, 1)), "out")
 			}
 		}},
 		"record in no window": {cause: "it is in no window", prepare: func(*testing.T) func(*stream.Job) {
 			return func(j *stream.Job) {
-				users := stream.KeyBy(logins(j, login{User: text, At: time.Unix(30, 0)}), userOf)
+				users := stream.KeyBy(logins(j, login{User: markedText, At: time.Unix(30, 0)}), userOf)
 				count := func(_ string, _ window.Span, n int64) int64 { return n }
 				discard(stream.Aggregate(users, "op", window.Sliding(time.Second, time.Minute), agg.Count[login](), count), "out")
 			}
@@ -122,7 +122,7 @@ type payment struct {
 // badJSON holds each kind of undecodable value, with the part of its message that must remain.
 var badJSON = map[string]struct{ value, cause string }{
 	"number": {`{"Cents":` + marker + `}`, "Cents of type int8"},
-	"time":   {`{"At":` + strconv.Quote(text) + `}`, `member "At"`},
+	"time":   {`{"At":` + strconv.Quote(markedText) + `}`, `member "At"`},
 }
 
 func writeFile(t *testing.T, content string) string {
@@ -148,21 +148,21 @@ func parquetFolder(t *testing.T) string {
 	type row struct{ Cents string }
 	dir := t.TempDir()
 	expect.NoError(t, runner.Run(t.Context(), "input", func(j *stream.Job) {
-		stream.To(stream.FromSlice(j, "in", []row{{text}}), "out", filesink.New(filesink.Local(dir), parquet.SinkFormat[row](parquet.Snappy)))
+		stream.To(stream.FromSlice(j, "in", []row{{markedText}}), "out", filesink.New(filesink.Local(dir), parquet.SinkFormat[row](parquet.Snappy)))
 	}, runner.WithOption("execution.checkpointing.dir", t.TempDir())))
 	return dir
 }
 
 // addFile adds the scenarios of a file whose record the source refuses or skips.
-func addFile[T any](to map[string]scenario, name, cause string, format file.Format[T], path func(*testing.T) string) {
+func addFile[T any](to map[string]leakScenario, name, cause string, format file.Format[T], path func(*testing.T) string) {
 	read := func(opts ...file.Option) func(*testing.T) func(*stream.Job) {
 		return func(t *testing.T) func(*stream.Job) {
 			source := file.Source(path(t), format, opts...)
 			return func(j *stream.Job) { discard(stream.From(j, "op", source), "out") }
 		}
 	}
-	to[name] = scenario{read(), cause, true}
-	to[name+" skipped"] = scenario{read(file.SkipUndecodable()), cause, false}
+	to[name] = leakScenario{read(), cause, true}
+	to[name+" skipped"] = leakScenario{read(file.SkipUndecodable()), cause, false}
 }
 
 func TestSources(t *testing.T) {
@@ -171,11 +171,11 @@ func TestSources(t *testing.T) {
 		return func(t *testing.T) string { return writeFile(t, content) }
 	}
 	type amount struct{ Cents int8 }
-	all := map[string]scenario{}
+	all := map[string]leakScenario{}
 	addFile(all, "CSV number", "column Cents", file.CSV[amount](), with("Cents\n"+marker+"\n"))
 	addFile(all, "CSV time", "column At", file.CSV[payment](), with("Cents,At\n1,x"+marker+"\n"))
 	addFile(all, "CSV encoding", "not valid UTF-8", file.CSV[struct{ User string }](), with("User\n\xff"+marker+"\n"))
-	all["CSV without a header"] = scenario{cause: "file.NoHeader", prepare: func(t *testing.T) func(*stream.Job) {
+	all["CSV without a header"] = leakScenario{cause: "file.NoHeader", prepare: func(t *testing.T) func(*stream.Job) {
 		source := file.Source(writeFile(t, marker+",x"+marker+"\n"), file.CSV[payment]())
 		return func(j *stream.Job) { discard(stream.From(j, "op", source), "out") }
 	}}
@@ -192,11 +192,11 @@ func TestSources(t *testing.T) {
 				return func(j *stream.Job) { discard(stream.From(j, "op", source), "out") }
 			}
 		}
-		all["Kafka "+name] = scenario{read(), bad.cause, true}
-		all["Kafka "+name+" skipped"] = scenario{read(kafka.SkipUndecodable()), bad.cause, false}
-		all["Kafka "+name+" handler"] = scenario{read(kafka.OnUndecodable(func(_ kafka.Record, err error) error { return err })), bad.cause, false}
+		all["Kafka "+name] = leakScenario{read(), bad.cause, true}
+		all["Kafka "+name+" skipped"] = leakScenario{read(kafka.SkipUndecodable()), bad.cause, false}
+		all["Kafka "+name+" handler"] = leakScenario{read(kafka.OnUndecodable(func(_ kafka.Record, err error) error { return err })), bad.cause, false}
 	}
-	search(t, all)
+	searchForMarker(t, all)
 }
 
 func TestSinks(t *testing.T) {
@@ -230,7 +230,7 @@ func TestSinks(t *testing.T) {
 	}
 	reject := func(err error) error { return funcsink.Reject(0, err) }
 	insert := func(err error) error { return fmt.Errorf("insert: %w", err) }
-	search(t, map[string]scenario{
+	searchForMarker(t, map[string]leakScenario{
 		"file":              {toFiles(false), "NaN", true},
 		"file dead letter":  {toFiles(true), "NaN", false},
 		"Kafka":             {toKafka(badLogin, kafka.AtLeastOnce()), "NaN", true},

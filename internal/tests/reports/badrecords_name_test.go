@@ -1,6 +1,6 @@
 //go:build long
 
-package badrecords
+package reports
 
 import (
 	"errors"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -17,12 +16,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func discard[T any](s stream.Stream[T]) { stream.To(s, "out", collect.New[T]()) }
-
 func TestFailureNamesItsRecord(t *testing.T) {
-	for name, operator := range operators {
+	for name, operator := range failingOperators {
 		t.Run(name, func(t *testing.T) {
-			err := run(t, func(j *stream.Job) { discard(operator(read(j, 5000), rejectPoison, stream.ID("op"))) })
+			err := runQuietly(t, func(j *stream.Job) { discard(operator(readNumbers(j, 5000), rejectPoison, stream.ID("op")), "out") })
 			requireHeadline(t, err, `operator "op"`, "bad number", poisonTime, "bad-records.op.dir")
 			if e, ok := errors.AsType[*stage.RecordError](err); !ok || !strings.HasPrefix(e.Content, "3217") {
 				t.Errorf("the error has no rendering of the record: %#v", e)
@@ -32,8 +29,8 @@ func TestFailureNamesItsRecord(t *testing.T) {
 }
 
 func TestMessageOmitsTheContent(t *testing.T) {
-	err := run(t, func(j *stream.Job) {
-		discard(stream.TryMap(stream.FromSlice(j, "in", []string{strings.Repeat("secret", 1000)}), func(string) (int64, error) { return 0, errBad }))
+	err := runQuietly(t, func(j *stream.Job) {
+		discard(stream.TryMap(stream.FromSlice(j, "in", []string{strings.Repeat("secret", 1000)}), func(string) (int64, error) { return 0, errBad }), "out")
 	})
 	e, ok := errors.AsType[*stage.RecordError](err)
 	if !ok || strings.Contains(err.Error(), "secret") || !strings.Contains(e.Content, "secret") || len(e.Content) > 1100 {
@@ -42,8 +39,8 @@ func TestMessageOmitsTheContent(t *testing.T) {
 }
 
 func TestTimestampFunctionNamesItsRecord(t *testing.T) {
-	err := run(t, func(j *stream.Job) {
-		discard(stream.FromSlice(j, "in", upTo(5000), watermark.Monotonous(func(n int64) time.Time { return timeOf(check(rejectPoison).must(n)) })))
+	err := runQuietly(t, func(j *stream.Job) {
+		discard(stream.FromSlice(j, "in", upTo(5000), watermark.Monotonous(func(n int64) time.Time { return timeOfNumber(numberCheck(rejectPoison).must(n)) })), "out")
 	})
 	requireHeadline(t, err, `operator "in"`, "panic: bad number", "in split", "bad-records.in.dir")
 	if e, ok := errors.AsType[*stage.RecordError](err); !ok || e.Content != "3217" {
@@ -52,18 +49,18 @@ func TestTimestampFunctionNamesItsRecord(t *testing.T) {
 }
 
 // withoutTime is a strategy that gives no time to the records that fail the check.
-func withoutTime(c check) watermark.Strategy[int64] {
+func withoutTime(c numberCheck) watermark.Strategy[int64] {
 	return watermark.Monotonous(func(n int64) time.Time {
 		if c(n) != nil {
 			return time.Time{}
 		}
-		return timeOf(n)
+		return timeOfNumber(n)
 	})
 }
 
 func TestMissingTimeNamesItsRecord(t *testing.T) {
-	err := run(t, func(j *stream.Job) {
-		discard(stream.Aggregate(keyed(stream.FromSlice(j, "in", upTo(5000), withoutTime(rejectPoison))), "op", second, agg.Sum(same), result))
+	err := runQuietly(t, func(j *stream.Job) {
+		discard(stream.Aggregate(byNumber(stream.FromSlice(j, "in", upTo(5000), withoutTime(rejectPoison))), "op", oneSecond, agg.Sum(same), windowResult), "out")
 	}, runner.WithOption("bad-records.log-content", "true"))
 	requireHeadline(t, err, `operator "op"`, "key 3217", "in split", "bad-records.op.dir")
 	if !errors.Is(err, window.ErrNoTimestamp) {
@@ -72,9 +69,10 @@ func TestMissingTimeNamesItsRecord(t *testing.T) {
 }
 
 func TestResultFunctionNamesItsTimer(t *testing.T) {
-	err := run(t, func(j *stream.Job) {
-		discard(stream.Aggregate(keyed(read(j, 5000)), "op", second, agg.Sum(same),
-			func(_ int64, _ window.Span, n int64) int64 { return check(rejectPoison).must(n) }))
+	err := runQuietly(t, func(j *stream.Job) {
+		discard(stream.Aggregate(byNumber(readNumbers(j, 5000)), "op", oneSecond, agg.Sum(same),
+			func(_ int64, _ window.Span, n int64) int64 { return numberCheck(rejectPoison).must(n) }), "out")
+
 	})
 	requireHeadline(t, err, `operator "op", key [hidden]`, "the timer for", poisonTime)
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package warnings
+package reports
 
 import (
 	"context"
@@ -82,8 +82,8 @@ func TestOptionsOfConnectorsWithoutEffectAreReported(t *testing.T) {
 			wantWarning(t, got[0], c.want)
 		}
 	}
-	warnings := warningsOf(t, func(j *stream.Job) { stream.To(input(j), "out", topic(kafka.Witness())) })
-	wantWarning(t, warnings, "options_test.go:", `sink "out": kafka.Witness has no effect`)
+	warnings := warningsOf(t, func(j *stream.Job) { stream.To(readEvents(j), "out", topic(kafka.Witness())) })
+	wantWarning(t, warnings, "warnings_options_test.go:", `sink "out": kafka.Witness has no effect`)
 }
 
 // The order of keys shares its declaration with the warnings.
