@@ -4,7 +4,7 @@
 //   - backoff: the waits of a retry or polling loop.
 //   - buildinfo: the version of Weir in the running program, and the checksums of its executable and arguments.
 //   - change: notes on what a change of a job does to its restored state.
-//   - concurrent: a limited number of requests at once, with or without ordered results.
+//   - concurrent: a limited number of requests at once, with or without ordered results, and a shared map.
 //   - humanize: numbers, sizes and times as text.
 //   - invariants: the build tag that switches on expensive checks.
 //   - killpoint: labelled points at which a test kills or pauses the process.

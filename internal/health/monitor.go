@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/base/concurrent"
 )
 
 // Monitor holds the retries and the dropped records of one job, over all its
@@ -25,7 +27,7 @@ type Monitor struct {
 	dropsByKey map[dropsKey]*Drops
 	restore    restoreStep
 	// once holds the operator and the key of each call of FirstTime.
-	once sync.Map
+	once concurrent.Map
 }
 
 // NewMonitor returns a monitor that writes its warnings to log.

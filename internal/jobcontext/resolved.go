@@ -2,19 +2,20 @@ package jobcontext
 
 import (
 	"strconv"
-	"sync"
+
+	"github.com/weirstream/weir/internal/base/concurrent"
 )
 
 // ResolvedStarts keeps the start positions that enumerators have resolved, for the later attempts of one run of a job.
 // Until a checkpoint stores them, a restart would resolve a position such as "latest" again, and skip the records in
 // between. It is safe for concurrent use. The zero value keeps nothing.
 type ResolvedStarts struct {
-	values *sync.Map
+	values *concurrent.Map
 	scope  string
 }
 
 // NewResolvedStarts returns the empty memory of one run.
-func NewResolvedStarts() ResolvedStarts { return ResolvedStarts{values: new(sync.Map)} }
+func NewResolvedStarts() ResolvedStarts { return ResolvedStarts{values: new(concurrent.Map)} }
 
 // Within returns the part of the memory that has the name, such as that of one source.
 func (r ResolvedStarts) Within(name string) ResolvedStarts {

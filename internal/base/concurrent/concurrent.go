@@ -1,4 +1,4 @@
-// Package concurrent overlaps calls that wait for a server or a disk.
+// Package concurrent overlaps calls that wait for a server or a disk, and has a [Map] that goroutines can share.
 //
 // No call outlives the function that has started it, and a panic of a call continues on the
 // caller's goroutine. With a limit of 1, all calls run in order on the caller's goroutine.

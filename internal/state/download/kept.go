@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/localdisk"
 )
@@ -41,7 +42,7 @@ type keptFiles struct {
 	reader *Reader
 	at     location
 	// cached has the names of the files that are not kept because the storage has them on the local disk.
-	cached sync.Map
+	cached concurrent.Map
 	// bytes is the size of all reserved files.
 	bytes atomic.Int64
 	// discarded is set under mu, and is final.

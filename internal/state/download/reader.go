@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"path"
 	"slices"
-	"sync"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/localdisk"
@@ -70,7 +70,7 @@ type Reader struct {
 	// kept belongs to the snapshot of the last Download, or is nil.
 	kept atomic.Pointer[keptFiles]
 	// lists maps a listKey to a *heldList.
-	lists sync.Map
+	lists concurrent.Map
 }
 
 // NewReader returns a reader that keeps files in dir. tables may be nil. It does not touch the disk.

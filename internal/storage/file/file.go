@@ -26,6 +26,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -45,7 +46,7 @@ type Blobs struct {
 	// denied are the permission bits that new files and directories do not get.
 	denied fs.FileMode
 	// durable holds the directories known to be synced into their parents.
-	durable sync.Map
+	durable concurrent.Map
 }
 
 var _ storage.Dated = (*Blobs)(nil)
