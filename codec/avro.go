@@ -99,9 +99,9 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	var library avroLibrary
 	if t.Kind() != reflect.Struct || isTextual(t) || t == timeType {
 		library.box = g.Box
-		library.schema, err = inferSchema(g.Box, g.SchemaOfBox, boxName, options)
+		library.schema, err = inferSchema(g, g.Box, avrotype.SchemaOfBox, boxName, options)
 	} else {
-		library.schema, err = inferSchema(t, g.SchemaOfRecord, recordName(t.Name()), options)
+		library.schema, err = inferSchema(g, t, avrotype.SchemaOfRecord, recordName(t.Name()), options)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
@@ -117,9 +117,12 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	return c, nil
 }
 
-// inferSchema returns the schema of the struct t. The library would infer a string for the numeric field types of this
-// package, because they read text. They do not write it, so they are declared as plain numbers.
-func inferSchema(t reflect.Type, infer avrotype.Infer, name string, options []avro.SchemaOpt) (*avro.Schema, error) {
+// inferFunc is avrotype.SchemaOfBox or avrotype.SchemaOfRecord.
+type inferFunc func(avrotype.Type, ...avro.SchemaOpt) (*avro.Schema, error)
+
+// inferSchema returns the schema of the struct t, which is g or its box. The library would infer a string for the numeric
+// field types of this package, because they read text. They do not write it, so they are declared as plain numbers.
+func inferSchema(g avrotype.Type, t reflect.Type, infer inferFunc, name string, options []avro.SchemaOpt) (*avro.Schema, error) {
 	isFieldType := func(t reflect.Type) bool { return fieldTypes[t] != nil }
 	if err := avrotype.RefuseOneWayText(t, isFieldType); err != nil {
 		return nil, fmt.Errorf("%w, or give it a codec of its own", err)
@@ -127,7 +130,7 @@ func inferSchema(t reflect.Type, infer avrotype.Infer, name string, options []av
 	inference := append(slices.Clip(options), avro.WithName(name))
 	// The library refuses a custom type for a field with a logical type in its tag. If all have one, none is needed.
 	if avrotype.RefuseOneWayText(t, func(reflect.Type) bool { return false }) == nil {
-		return infer(inference...)
+		return infer(g, inference...)
 	}
 	for t := range fieldTypes {
 		switch t.Kind() {
@@ -137,7 +140,7 @@ func inferSchema(t reflect.Type, infer avrotype.Infer, name string, options []av
 			inference = append(inference, avro.CustomType{GoType: t, AvroType: "double", LogicalType: placeholderType})
 		}
 	}
-	schema, err := infer(inference...)
+	schema, err := infer(g, inference...)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,9 @@ import (
 // A coder has at most one fast path. A fast path does not retain the address of the value, which
 // can stay on the stack. It either gives the result of the reference or declines.
 type coder struct {
+	// This field keeps the compiler from generating a comparison for each adapter of each type.
+	_ [0]func()
+
 	avro   *avroplan.Plan
 	json   *jsonplan.Plan
 	scalar scalarKind

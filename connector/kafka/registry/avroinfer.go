@@ -52,12 +52,12 @@ func inferSchema(g avrotype.Type, namespace, name string) (*avro.Schema, error) 
 	options := []avro.SchemaOpt{avro.WithNamespace(namespace), avro.WithName(name)}
 	// The library refuses a custom type for a field with a logical type in its tag. If all have one, none is needed.
 	if avrotype.RefuseOneWayText(pointee(g.Go), avrotype.WritesText) == nil {
-		return g.SchemaOfRecord(options...)
+		return avrotype.SchemaOfRecord(g, options...)
 	}
 	for _, c := range numericTypes {
 		options = append(options, c)
 	}
-	schema, err := g.SchemaOfRecord(options...)
+	schema, err := avrotype.SchemaOfRecord(g, options...)
 	if err != nil {
 		return nil, err
 	}

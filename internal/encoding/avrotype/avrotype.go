@@ -8,18 +8,19 @@ import (
 	"github.com/twmb/avro"
 )
 
-// Infer is avro.SchemaFor of a type.
-type Infer func(...avro.SchemaOpt) (*avro.Schema, error)
+// infer is avro.SchemaFor of a type.
+type infer = func(...avro.SchemaOpt) (*avro.Schema, error)
 
 // Type is a type T with the functions that infer its schema.
 type Type struct {
 	Go reflect.Type
 	// Box is a record with one field of the type T, named BoxName. It adds no bytes to the encoding or to
 	// the value in memory.
-	Box         reflect.Type
-	SchemaOfBox Infer
+	Box reflect.Type
 
-	schemaOf, schemaOfFields Infer
+	// Each of these is an infer. No field or method of Type mentions avro.Schema, because each package that can
+	// reach a Type would then compile the 300 generic functions behind the fields of a schema.
+	schemaOfBox, schemaOf, schemaOfFields any
 }
 
 // BoxName is the name of both the record and the field of a box in a schema.
@@ -44,10 +45,15 @@ func Of[T any]() Type {
 	}
 }
 
+// SchemaOfBox infers the record of t.Box. The options must name it.
+func SchemaOfBox(t Type, options ...avro.SchemaOpt) (*avro.Schema, error) {
+	return t.schemaOfBox.(infer)(options...)
+}
+
 // SchemaOfRecord infers the record of a struct, or of a pointer to one. The options must name it.
-func (t Type) SchemaOfRecord(options ...avro.SchemaOpt) (*avro.Schema, error) {
+func SchemaOfRecord(t Type, options ...avro.SchemaOpt) (*avro.Schema, error) {
 	if writes, reads := textMethods(pointee(t.Go)); writes || reads { // The library would infer a string.
-		return t.schemaOfFields(options...)
+		return t.schemaOfFields.(infer)(options...)
 	}
-	return t.schemaOf(options...)
+	return t.schemaOf.(infer)(options...)
 }
