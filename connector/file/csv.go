@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -162,23 +163,61 @@ func (f csvFormat[T]) Open(p *Part) (RecordReader[T], error) {
 		return nil, err
 	}
 	b := &blocks{text: t, buf: make([]byte, blockBytes/2), limit: f.config.limit}
-	r := &csvReader[T]{csvScanner: csvScanner{blocks: b, config: &f.config}}
-	if err := r.open(f.columns); err != nil {
+	r := &csvReader[T]{rows: &csvRows{csvScanner: csvScanner{blocks: b, config: &f.config}}}
+	if err := r.rows.open(rowTarget{reflect.ValueOf(&r.value).Elem(), r.clear}, f.columns); err != nil {
 		return nil, errors.Join(err, b.close())
 	}
 	return r, nil
 }
 
-// csvReader reads the records of a part.
+// csvReader reads the records of a part. It is all that a job compiles again for each of its types.
 type csvReader[T any] struct {
+	rows *csvRows
+	// value is the struct that rows fills.
+	value T
+}
+
+func (r *csvReader[T]) clear() {
+	var zero T
+	r.value = zero
+}
+
+func (r *csvReader[T]) Read(into *splitreader.Batch[T], n int) error {
+	rows := r.rows
+	from := rows.at
+	into.Position = linePosition
+	defer func() { into.End, into.Epoch = rows.at, rows.epoch }()
+	if err := rows.reportMisplaced(rows.misplaced); err != nil {
+		return err
+	}
+	rows.misplaced = nil
+	for len(into.Vals) < n && rows.at-from < blockBytes {
+		if rows.at >= rows.to {
+			return io.EOF
+		}
+		filled, err := rows.readRecord()
+		if err != nil {
+			return err
+		}
+		if filled {
+			into.Append(r.value, connector.NoTimestamp, rows.at)
+		}
+	}
+	return nil
+}
+
+func (r *csvReader[T]) Close() error { return r.rows.close() }
+
+// csvRows fills a struct from each record of a part.
+type csvRows struct {
 	csvScanner
-	row *row[T]
+	row *row
 	// misplaced holds the records above the header, until Read reports them.
 	misplaced []misplacedRecord
 }
 
 // open reads the header and moves to the part's first record.
-func (r *csvReader[T]) open(columns []column) error {
+func (r *csvRows) open(target rowTarget, columns []column) error {
 	if err := r.moveTo(r.mark); err != nil {
 		return err
 	}
@@ -187,7 +226,7 @@ func (r *csvReader[T]) open(columns []column) error {
 		return err
 	}
 	r.comma, r.spaced = h.comma, h.spaced
-	if r.row, err = bind[T](columns, h, newCellParser(r.config, r.part.Warn)); err != nil {
+	if r.row, err = bind(target, columns, h, newCellParser(r.config, r.part.Warn)); err != nil {
 		return err
 	}
 	if r.beginsFile() {
@@ -196,48 +235,29 @@ func (r *csvReader[T]) open(columns []column) error {
 	return r.enterPart(r.at)
 }
 
-func (r *csvReader[T]) Read(into *splitreader.Batch[T], n int) error {
-	from := r.at
-	into.Position = linePosition
-	defer func() { into.End, into.Epoch = r.at, r.epoch }()
-	if err := r.reportMisplaced(r.misplaced); err != nil {
-		return err
-	}
-	r.misplaced = nil
-	for len(into.Vals) < n && r.at-from < blockBytes {
-		if r.at >= r.to {
-			return io.EOF
-		}
-		if err := r.readRecord(into); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readRecord consumes a record, or a line that holds no record.
-func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
+// readRecord consumes a record, or a line that holds no record. It reports whether it has filled the struct.
+func (r *csvRows) readRecord() (filled bool, _ error) {
 	begin := r.at
 	err := r.scan(0, r.row.columns)
 	switch {
 	case err == nil:
 	case errors.Is(err, io.EOF):
-		return err
+		return false, err
 	case isSyntax(err) && r.fieldLine > 1:
 		// The quotes of the earlier fields were closed, so the lines between them are not records.
 		r.lines = r.fieldLine
-		return r.undecodableLines(begin, r.take(r.fieldEnd), err)
+		return false, r.undecodableLines(begin, r.take(r.fieldEnd), err)
 	case isSyntax(err):
-		return r.undecodable(begin, r.take(r.fieldEnd), err)
+		return false, r.undecodable(begin, r.take(r.fieldEnd), err)
 	default:
-		return fmt.Errorf("at %s: %w", r.locate(begin), err)
+		return false, fmt.Errorf("at %s: %w", r.locate(begin), err)
 	}
 	if r.lines > 1 && r.to < r.part.Size && begin+int64(r.end) > r.to+int64(r.lastSize)-1 {
-		return connector.Fatal(fmt.Errorf("the record at %s has several lines and crosses the end of a range; remove file.OneLinePerRecord, or close the quote", r.locate(begin)))
+		return false, connector.Fatal(fmt.Errorf("the record at %s has several lines and crosses the end of a range; remove file.OneLinePerRecord, or close the quote", r.locate(begin)))
 	}
 	raw := r.take(r.end)
 	if r.count == 0 {
-		return nil
+		return false, nil
 	}
 	if err = r.invalid; err == nil {
 		err = r.decodeRow()
@@ -245,28 +265,28 @@ func (r *csvReader[T]) readRecord(into *splitreader.Batch[T]) error {
 	switch {
 	case r.isEmptyRow() && r.skipsEmptyRow(err):
 	case err == nil:
-		into.Append(r.row.value, connector.NoTimestamp, r.at)
+		return true, nil
 	case r.lines > 1:
-		return r.undecodableLines(begin, raw, err)
+		return false, r.undecodableLines(begin, raw, err)
 	default:
-		return r.undecodable(begin, raw, err)
+		return false, r.undecodable(begin, raw, err)
 	}
-	return nil
+	return false, nil
 }
 
-func (r *csvReader[T]) decodeRow() (err error) {
+func (r *csvRows) decodeRow() (err error) {
 	defer badrecord.Recover(&err)
 	return r.row.set(r.fields, r.quoted, r.count)
 }
 
 // undecodableLines reports an undecodable record of several lines.
-func (r *csvReader[T]) undecodableLines(begin int64, raw []byte, err error) error {
+func (r *csvRows) undecodableLines(begin int64, raw []byte, err error) error {
 	r.part.Warn("file source: an undecodable CSV record has several lines; if a quote was left open, other rows are lost with it")
 	return r.undecodable(begin, raw, fmt.Errorf("%w (a quote joins %d lines into this record)", err, r.lines))
 }
 
 // skipsEmptyRow decides about a row of blank fields. err is the result of decoding it.
-func (r *csvReader[T]) skipsEmptyRow(err error) bool {
+func (r *csvRows) skipsEmptyRow(err error) bool {
 	switch {
 	case r.config.skipEmpty:
 		return true
@@ -278,5 +298,3 @@ func (r *csvReader[T]) skipsEmptyRow(err error) bool {
 	r.part.Warn("file source reads CSV rows in which all fields are empty as records; file.SkipEmptyRows skips them")
 	return false
 }
-
-func (r *csvReader[T]) Close() error { return r.close() }

@@ -94,8 +94,9 @@ func isTextValue(t reflect.Type) bool {
 
 // row is a struct that is filled again and again. Its setters point into it,
 // so that no record needs reflection.
-type row[T any] struct {
-	value   T
+type row struct {
+	// clear sets the struct to its zero value.
+	clear   func()
 	columns int // that a record must have
 	cells   []cell
 	nulls   []string
@@ -108,10 +109,16 @@ type cell struct {
 	isString bool
 }
 
+// rowTarget is the struct that a row fills.
+type rowTarget struct {
+	value reflect.Value
+	clear func()
+}
+
 // bind connects the fields of a struct with their columns.
-func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error) {
-	r := &row[T]{columns: h.count, nulls: parser.nulls}
-	v := reflect.ValueOf(&r.value).Elem()
+func bind(target rowTarget, fields []column, h header, parser *cellParser) (*row, error) {
+	r := &row{clear: target.clear, columns: h.count, nulls: parser.nulls}
+	v := target.value
 	for i, at := range h.found {
 		if at == columns.Missing {
 			if fields[i].implicit {
@@ -168,12 +175,11 @@ func trySet(set func(string) error, text string) (err error) {
 }
 
 // set fills the struct from a record of count fields. quoted lists the columns in quotes.
-func (r *row[T]) set(fields []string, quoted []int, count int) error {
+func (r *row) set(fields []string, quoted []int, count int) error {
 	if count != r.columns {
 		return r.wrongCount(count)
 	}
-	var zero T
-	r.value = zero
+	r.clear()
 	for _, c := range r.cells {
 		text := fields[c.column]
 		if len(r.nulls) > 0 && slices.Contains(r.nulls, strings.TrimSpace(text)) && (!c.isString || !slices.Contains(quoted, c.column)) {
@@ -203,7 +209,7 @@ func nullAdvice(text string) string {
 	return ""
 }
 
-func (r *row[T]) wrongCount(count int) error {
+func (r *row) wrongCount(count int) error {
 	if count > r.columns {
 		return fmt.Errorf("%d fields instead of %d; a value that contains the separator needs quotes, and file.Comma sets the separator", count, r.columns)
 	}

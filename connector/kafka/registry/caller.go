@@ -72,18 +72,28 @@ func (r *Registry) send(ctx context.Context, report *connector.Retry, request fu
 	return request(ctx)
 }
 
-// boundCodec is an avroCodec for one subtask. It shares the schemas of that codec.
+// boundCodec is an avroCodec for one subtask. It shares the schemas of that codec. Embedding that codec would add four
+// wrappers of each of its methods to every job, for each type.
 type boundCodec[T any] struct {
-	*avroCodec[T]
+	codec *avroCodec[T]
 	by    caller
 	guard *typeGuard
 }
 
 // WithContext implements codec.ContextBinder.
 func (c *avroCodec[T]) WithContext(ctx context.Context) codec.Codec[T] {
-	return boundCodec[T]{c, caller{ctx}, c.names.guard(caller{ctx})}
+	return &boundCodec[T]{c, caller{ctx}, c.names.guard(caller{ctx})}
 }
 
-func (c boundCodec[T]) Decode(src []byte) (T, error) { return c.decode(c.by, c.guard, src) }
+func (c *boundCodec[T]) Decode(src []byte) (T, error) { return c.codec.decode(c.by, c.guard, src) }
 
-func (c boundCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.encode(c.by, dst, v) }
+func (c *boundCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.codec.encode(c.by, dst, v) }
+
+// The other methods are those of avroCodec.
+
+func (c *boundCodec[T]) Format() codec.Format           { return c.codec.Format() }
+func (c *boundCodec[T]) UnreadColumn(src []byte) string { return c.codec.UnreadColumn(src) }
+func (c *boundCodec[T]) MarksDeletion(src []byte) bool  { return c.codec.MarksDeletion(src) }
+func (c *boundCodec[T]) WithContext(ctx context.Context) codec.Codec[T] {
+	return c.codec.WithContext(ctx)
+}
