@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -15,10 +14,25 @@ const LastTimesState = "last times"
 // LastRecords holds the records of one input from which empty custom windows follow.
 type LastRecords struct {
 	// ByEnd has a record for the end of a window.
-	ByEnd *cell.Map[int64]
+	ByEnd RecordsByEnd
 	Type  *erased.Type
 	// WindowAt returns the window of a record at a time, or the zero Span if it has diverted the record.
 	WindowAt func(record erased.Ref, at int64) (window.Span, error)
+}
+
+// RecordsByEnd is a cell.Map[int64]. It and timesByEnd are interfaces because the record loops of aggregates can reach
+// them, so every job with windows would compile the 200 functions of these maps.
+type RecordsByEnd interface {
+	Lookup(end int64, into erased.Ref) (found bool, err error)
+	Store(end int64, record erased.Ref) error
+	Remove(end int64) error
+}
+
+// timesByEnd is a state.Map[int64, lastTime].
+type timesByEnd interface {
+	Get(end int64) (last lastTime, found bool, err error)
+	Put(end int64, last lastTime) error
+	Remove(end int64) error
 }
 
 // CustomEmpties is the counterpart of Empties for custom windows, which only a record can yield. It keeps the latest
@@ -31,7 +45,7 @@ type CustomEmpties struct {
 	duration int64
 	silence  state.Value[customSilence]
 	// times has an entry for each record in inputs.
-	times  state.Map[int64, lastTime]
+	times  timesByEnd
 	inputs []LastRecords
 }
 
@@ -50,12 +64,9 @@ type customSilence struct {
 type lastTime struct{ Time, Input int64 }
 
 func newCustomEmpties(e *Engine, r *state.Registry) *CustomEmpties {
-	return &CustomEmpties{
-		engine:   e,
-		duration: e.config.EmptyFor.Milliseconds(),
-		silence:  state.ValueIn[customSilence](r, EmptiesState),
-		times:    state.MapIn[int64, lastTime](r, LastTimesState),
-	}
+	silence := state.ValueIn[customSilence](r, EmptiesState)
+	times := state.MapIn[int64, lastTime](r, LastTimesState)
+	return &CustomEmpties{engine: e, duration: e.config.EmptyFor.Milliseconds(), silence: silence, times: &times}
 }
 
 // AddInput appends the next input.
