@@ -102,8 +102,9 @@ func (d *distinct[T, V]) insert(b []byte, hash uint64) []byte {
 		d.register(b[2:], hash)
 		return b
 	}
-	b = insertZeros(b, 1+8*i, 8)
-	setU64(b, 1+8*i, hash)
+	var encoded [8]byte
+	setU64(encoded[:], 0, hash)
+	b = slices.Insert(b, 1+8*i, encoded[:]...)
 	return b
 }
 

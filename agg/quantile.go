@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/weirstream/weir/internal/state/ddsketch"
 )
 
 // Quantile estimates the q-quantile, 0 <= q <= 1, of the numbers that of returns for the records:
@@ -31,17 +33,23 @@ func Quantiles[T any](qs []float64, of func(T) float64, opts ...Option) Aggregat
 
 func newQuantiles[T any](qs []float64, of func(T) float64, opts []Option) quantiles[T] {
 	o := collect(0.01, opts)
-	return quantiles[T]{of, qs, newScale(o.accuracy), errors.Join(o.err, checkQuantiles(qs))}
+	return quantiles[T]{of, qs, ddsketch.NewScale(o.accuracy), errors.Join(o.err, checkQuantiles(qs))}
 }
 
-func errQuantile(q float64) error {
-	return fmt.Errorf("quantile %v: it must be between 0 and 1", q)
+// checkQuantiles returns an error for the first quantile that is not between 0 and 1.
+func checkQuantiles(qs []float64) error {
+	for _, q := range qs {
+		if !(q >= 0 && q <= 1) { // This includes NaN.
+			return fmt.Errorf("quantile %v: it must be between 0 and 1", q)
+		}
+	}
+	return nil
 }
 
 type quantiles[T any] struct {
 	of    func(T) float64
 	qs    []float64
-	scale scale
+	scale ddsketch.Scale
 	err   error
 }
 
@@ -51,58 +59,53 @@ func (*quantiles[T]) Init(acc *[]byte) { *acc = (*acc)[:0] }
 
 func (a *quantiles[T]) Add(acc *[]byte, in T) error {
 	b := *acc
-	if !valid(b) {
-		return errSketch
+	if !ddsketch.Valid(b) {
+		return ddsketch.ErrInvalid
 	}
 	if v := a.of(in); v == v {
-		*acc = a.scale.add(b, v)
+		*acc = a.scale.Add(b, v)
 	} else {
-		*acc = a.scale.skip(b)
+		*acc = a.scale.Skip(b)
 	}
 	return nil
 }
 
 func (a *quantiles[T]) Merge(acc, other *[]byte) error {
-	if !valid(*acc) || !valid(*other) {
-		return errSketch
+	if !ddsketch.Valid(*acc) || !ddsketch.Valid(*other) {
+		return ddsketch.ErrInvalid
 	}
-	*acc = a.scale.merge(*acc, *other)
+	*acc = a.scale.Merge(*acc, *other)
 	return nil
 }
 
 func (a *quantiles[T]) Result(acc *[]byte) ([]float64, bool) {
 	b := *acc
-	n := total(b)
+	n := ddsketch.Total(b)
 	if n == 0 {
 		return nil, false
 	}
 	out := make([]float64, len(a.qs))
 	for i, q := range a.qs {
-		out[i] = a.scale.quantile(b, n, q)
+		out[i] = a.scale.Quantile(b, n, q)
 	}
 	return out, true
 }
 
-func (*quantiles[T]) Skipped(acc *[]byte) int64 {
-	if b := *acc; len(b) > 0 && valid(b) {
-		return int64(u64(b, skippedOff(b)))
-	}
-	return 0
-}
+func (*quantiles[T]) Skipped(acc *[]byte) int64 { return ddsketch.Skipped(*acc) }
 
 // Kind omits the quantiles, so that a job may change them across a restore.
-func (a *quantiles[T]) Kind() string { return fmt.Sprintf("quantile(%v)", a.scale.accuracy) }
+func (a *quantiles[T]) Kind() string { return fmt.Sprintf("quantile(%v)", a.scale.Accuracy()) }
 
 // quantile adapts quantiles to a single result.
 type quantile[T any] struct{ quantiles[T] }
 
 func (a *quantile[T]) Result(acc *[]byte) (float64, bool) {
 	b := *acc
-	n := total(b)
+	n := ddsketch.Total(b)
 	if n == 0 {
 		return 0, false
 	}
-	return a.scale.quantile(b, n, a.qs[0]), true
+	return a.scale.Quantile(b, n, a.qs[0]), true
 }
 
 // QuantileOf is the recommended way to estimate a quantile; for several, use [QuantilesOf]. It is

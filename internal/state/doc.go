@@ -6,6 +6,7 @@
 //   - anycodec: codecs without their type parameter.
 //   - bloom: Bloom filters, which spare absent keys a read of the disk.
 //   - cell: the core of the public package state, without the type of the values.
+//   - ddsketch: the accumulator of quantiles.
 //   - download: the files of a snapshot, from their verification until the operators have restored them.
 //   - entry: the memory layout of the state of one key.
 //   - hashmap: the hash maps of state.Map, in arenas.

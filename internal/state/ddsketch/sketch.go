@@ -1,4 +1,5 @@
-package agg
+// Package ddsketch implements the accumulator of agg.Quantile and its variants.
+package ddsketch
 
 import (
 	"encoding/binary"
@@ -24,16 +25,16 @@ const (
 	formBins   = 1
 
 	valuesHeader = 9
-	maxValues    = 32
+	MaxValues    = 32
 
 	offWidth   = 1
-	offStores  = 4
+	OffStores  = 4
 	storeSize  = 8
 	offSkipped = 20
 	offZeros   = 28
 	offMin     = 36
 	offMax     = 44
-	binsHeader = 52
+	BinsHeader = 52
 
 	negative = 0
 	positive = 1
@@ -55,10 +56,11 @@ const (
 	infBits       = 0x7ff << 52
 )
 
-var errSketch = errors.New("accumulator is not a quantile sketch")
+// ErrInvalid is the error for bytes that Valid refuses.
+var ErrInvalid = errors.New("accumulator is not a quantile sketch")
 
-// scale maps magnitudes to bins for a relative error.
-type scale struct {
+// Scale maps magnitudes to bins for a relative error.
+type Scale struct {
 	accuracy float64
 	logGamma float64
 	// perLog is 1 / logGamma.
@@ -72,9 +74,10 @@ type scale struct {
 	top int64
 }
 
-func newScale(accuracy float64) scale {
+// NewScale returns the scale for a relative error between 0 and 1.
+func NewScale(accuracy float64) Scale {
 	gamma := (1 + accuracy) / (1 - accuracy)
-	s := scale{accuracy: accuracy, logGamma: math.Log(gamma), mid: 2 / (1 + gamma)}
+	s := Scale{accuracy: accuracy, logGamma: math.Log(gamma), mid: 2 / (1 + gamma)}
 	s.perLog = 1 / s.logGamma
 	s.bins = int64(math.Ceil(orders / s.logGamma))
 	s.alwaysKept = int64(math.Ceil(outliers*s.perLog)) - s.bins
@@ -82,8 +85,14 @@ func newScale(accuracy float64) scale {
 	return s
 }
 
+// Accuracy returns the argument of NewScale.
+func (s *Scale) Accuracy() float64 { return s.accuracy }
+
+// Bins returns the number of bins that a store keeps below its greatest value.
+func (s *Scale) Bins() int { return int(s.bins) }
+
 // bin is the bin of a magnitude above 0.
-func (s *scale) bin(magnitude float64) int64 {
+func (s *Scale) bin(magnitude float64) int64 {
 	// An estimate of the logarithm decides the bin, unless it is too close to the bin's bounds.
 	if bits := math.Float64bits(magnitude); bits-minNormalBits < infBits-minNormalBits {
 		// magnitude is m * 2^exp with m between √½ and √2, and log m is 2 artanh z. As |z| < 0.172,
@@ -105,28 +114,28 @@ func (s *scale) bin(magnitude float64) int64 {
 }
 
 // value returns the magnitude that represents a bin.
-func (s *scale) value(bin int64) float64 {
+func (s *Scale) value(bin int64) float64 {
 	if bin > s.top {
 		return math.Inf(1)
 	}
 	return min(math.Exp(float64(bin)*s.logGamma)*s.mid, math.MaxFloat64)
 }
 
-// valid reports whether b is a sketch.
-func valid(b []byte) bool {
+// Valid reports whether b is a sketch.
+func Valid(b []byte) bool {
 	if len(b) == 0 {
 		return true
 	}
 	if b[0] == formValues {
 		n := len(b) - valuesHeader
-		return n >= 0 && n%8 == 0 && n/8 <= maxValues
+		return n >= 0 && n%8 == 0 && n/8 <= MaxValues
 	}
-	if b[0] != formBins || len(b) < binsHeader {
+	if b[0] != formBins || len(b) < BinsHeader {
 		return false
 	}
 	w := b[offWidth]
 	return (w == 1 || w == 2 || w == 4 || w == 8) && plausible(b, negative) && plausible(b, positive) &&
-		(binsOf(b, negative)+binsOf(b, positive))*int(w) == len(b)-binsHeader
+		(binsOf(b, negative)+binsOf(b, positive))*int(w) == len(b)-BinsHeader
 }
 
 // plausible reports whether the size and the first bin of a store are within limits that far exceed
@@ -145,15 +154,15 @@ func setF64(b []byte, off int, v float64) { setU64(b, off, math.Float64bits(v)) 
 
 // binsOf and firstOf describe a store of the bins format.
 func binsOf(b []byte, store int) int {
-	return int(binary.LittleEndian.Uint32(b[offStores+store*storeSize:]))
+	return int(binary.LittleEndian.Uint32(b[OffStores+store*storeSize:]))
 }
 
 func firstOf(b []byte, store int) int64 {
-	return int64(int32(binary.LittleEndian.Uint32(b[offStores+store*storeSize+4:])))
+	return int64(int32(binary.LittleEndian.Uint32(b[OffStores+store*storeSize+4:])))
 }
 
 func setStore(b []byte, store, bins int, first int64) {
-	at := b[offStores+store*storeSize:]
+	at := b[OffStores+store*storeSize:]
 	binary.LittleEndian.PutUint32(at, uint32(bins))
 	binary.LittleEndian.PutUint32(at[4:], uint32(int32(first)))
 }
@@ -161,9 +170,9 @@ func setStore(b []byte, store, bins int, first int64) {
 // binStart is the offset of the first bin of a store.
 func binStart(b []byte, store int) int {
 	if store == negative {
-		return binsHeader
+		return BinsHeader
 	}
-	return binsHeader + binsOf(b, negative)*int(b[offWidth])
+	return BinsHeader + binsOf(b, negative)*int(b[offWidth])
 }
 
 func binCount(b []byte, at int, width int) uint64 {
@@ -192,13 +201,13 @@ func setBinCount(b []byte, at int, width int, n uint64) {
 	}
 }
 
-// add folds a value, not NaN, into a valid sketch.
-func (s *scale) add(b []byte, v float64) []byte {
+// Add folds a value, not NaN, into a valid sketch.
+func (s *Scale) Add(b []byte, v float64) []byte {
 	if len(b) == 0 {
 		b = append(b, make([]byte, valuesHeader)...)
 	}
 	if b[0] == formValues {
-		if len(b) < valuesHeader+8*maxValues {
+		if len(b) < valuesHeader+8*MaxValues {
 			return binary.LittleEndian.AppendUint64(b, math.Float64bits(v))
 		}
 		b = s.toBins(b)
@@ -206,14 +215,22 @@ func (s *scale) add(b []byte, v float64) []byte {
 	return s.addValue(b, v)
 }
 
-// skip counts a NaN.
-func (s *scale) skip(b []byte) []byte {
+// Skip counts a NaN.
+func (s *Scale) Skip(b []byte) []byte {
 	if len(b) == 0 {
 		b = append(b, make([]byte, valuesHeader)...)
 	}
 	off := skippedOff(b)
 	setU64(b, off, u64(b, off)+1)
 	return b
+}
+
+// Skipped returns the number of calls of Skip in a sketch, or 0 if it is not valid.
+func Skipped(b []byte) int64 {
+	if len(b) == 0 || !Valid(b) {
+		return 0
+	}
+	return int64(u64(b, skippedOff(b)))
 }
 
 func skippedOff(b []byte) int {
@@ -224,11 +241,11 @@ func skippedOff(b []byte) int {
 }
 
 // toBins turns the values format into bins.
-func (s *scale) toBins(b []byte) []byte {
-	var values [maxValues]float64
+func (s *Scale) toBins(b []byte) []byte {
+	var values [MaxValues]float64
 	vs := valuesIn(b, &values)
 	skipped := u64(b, 1)
-	b = append(b[:0], make([]byte, binsHeader)...)
+	b = append(b[:0], make([]byte, BinsHeader)...)
 	b[0], b[offWidth] = formBins, 1
 	setU64(b, offSkipped, skipped)
 	setF64(b, offMin, math.Inf(1))
@@ -236,7 +253,7 @@ func (s *scale) toBins(b []byte) []byte {
 	return s.addValues(b, vs)
 }
 
-func valuesIn(b []byte, into *[maxValues]float64) []float64 {
+func valuesIn(b []byte, into *[MaxValues]float64) []float64 {
 	vs := into[:(len(b)-valuesHeader)/8]
 	for i := range vs {
 		vs[i] = f64(b, valuesHeader+8*i)
@@ -245,7 +262,7 @@ func valuesIn(b []byte, into *[maxValues]float64) []float64 {
 }
 
 // addValue folds a value into the bins format.
-func (s *scale) addValue(b []byte, v float64) []byte {
+func (s *Scale) addValue(b []byte, v float64) []byte {
 	if v < f64(b, offMin) {
 		setF64(b, offMin, v)
 	}
@@ -262,9 +279,9 @@ func (s *scale) addValue(b []byte, v float64) []byte {
 	return b
 }
 
-// addValues is addValue for up to maxValues values. It extends the positive store only once.
-func (s *scale) addValues(b []byte, vs []float64) []byte {
-	var bins [maxValues]int64
+// addValues is addValue for up to MaxValues values. It extends the positive store only once.
+func (s *Scale) addValues(b []byte, vs []float64) []byte {
+	var bins [MaxValues]int64
 	n := 0
 	low := int64(math.MaxInt64)
 	high := int64(math.MinInt64)
@@ -304,7 +321,7 @@ func (s *scale) addValues(b []byte, vs []float64) []byte {
 }
 
 // addBin adds n to a bin.
-func (s *scale) addBin(b []byte, store int, bin int64, n uint64) []byte {
+func (s *Scale) addBin(b []byte, store int, bin int64, n uint64) []byte {
 	i := bin - firstOf(b, store)
 	if i < 0 || i >= int64(binsOf(b, store)) {
 		b = s.cover(b, store, bin, bin)
@@ -335,10 +352,10 @@ func addAt(b []byte, store, i int, n uint64) []byte {
 // widen increases the width of all bins in place, working backward from the last bin.
 func widen(b []byte, width int) []byte {
 	old := int(b[offWidth])
-	n := (len(b) - binsHeader) / old
-	b = slices.Grow(b, n*(width-old))[:binsHeader+n*width]
+	n := (len(b) - BinsHeader) / old
+	b = slices.Grow(b, n*(width-old))[:BinsHeader+n*width]
 	for i := n - 1; i >= 0; i-- {
-		setBinCount(b, binsHeader+i*width, width, binCount(b, binsHeader+i*old, old))
+		setBinCount(b, BinsHeader+i*width, width, binCount(b, BinsHeader+i*old, old))
 	}
 	b[offWidth] = byte(width)
 	return b
@@ -346,7 +363,7 @@ func widen(b []byte, width int) []byte {
 
 // cover extends a store to the bins from low to high. If that exceeds the store's limit, the
 // highest bins are kept and the lower bins collapse into the lowest kept bin.
-func (s *scale) cover(b []byte, store int, low, high int64) []byte {
+func (s *Scale) cover(b []byte, store int, low, high int64) []byte {
 	n, first := int64(binsOf(b, store)), firstOf(b, store)
 	if n == 0 {
 		first = high
@@ -389,8 +406,8 @@ func insertZeros(b []byte, at, n int) []byte {
 	return b
 }
 
-// merge folds the valid sketch o into the valid sketch b.
-func (s *scale) merge(b, o []byte) []byte {
+// Merge folds the valid sketch o into the valid sketch b.
+func (s *Scale) Merge(b, o []byte) []byte {
 	switch {
 	case len(o) == 0:
 		return b
@@ -413,8 +430,8 @@ func (s *scale) merge(b, o []byte) []byte {
 }
 
 // mergeValues adds the values of o, which is in the values format.
-func (s *scale) mergeValues(b, o []byte) []byte {
-	var values [maxValues]float64
+func (s *Scale) mergeValues(b, o []byte) []byte {
+	var values [MaxValues]float64
 	vs := values[:0]
 	for i := valuesHeader; i < len(o); i += 8 {
 		if v := f64(o, i); v == v {
@@ -422,7 +439,7 @@ func (s *scale) mergeValues(b, o []byte) []byte {
 		}
 	}
 	if b[0] == formValues {
-		if len(b)+8*len(vs) <= valuesHeader+8*maxValues {
+		if len(b)+8*len(vs) <= valuesHeader+8*MaxValues {
 			for _, v := range vs {
 				b = binary.LittleEndian.AppendUint64(b, math.Float64bits(v))
 			}
@@ -453,7 +470,7 @@ func addWords(dst, src []byte, width int) int {
 	return at / width
 }
 
-func (s *scale) mergeStore(b, o []byte, store int) []byte {
+func (s *Scale) mergeStore(b, o []byte, store int) []byte {
 	n, from := binsOf(o, store), firstOf(o, store)
 	if n == 0 {
 		return b

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/ddsketch"
 )
 
 func FuzzForeignAccumulators(f *testing.F) {
@@ -26,7 +26,7 @@ func FuzzForeignAccumulators(f *testing.F) {
 	f.Add(*run(f, top, "a", "bb"), *run(f, top, "cc"))
 	f.Add(*run(f, agg.Pair(agg.Count[float64](), q), 1, 2), []byte{4, 0, 0, 0, 1})
 	wild := slices.Clone(*bins)
-	binary.LittleEndian.PutUint32(wild[agg.OffStores+4:], 1<<31-1)
+	binary.LittleEndian.PutUint32(wild[ddsketch.OffStores+4:], 1<<31-1)
 	f.Add(wild, wild)
 	f.Fuzz(func(t *testing.T, b, o []byte) {
 		fuzzFlat(t, q, b, o, 1.5)
@@ -39,6 +39,15 @@ func FuzzForeignAccumulators(f *testing.F) {
 	})
 }
 
+func rankingKind[T any](t *testing.T) string {
+	t.Helper()
+	top := agg.Top(1, func(T) int { return 0 })
+	if err := agg.Err(top); err != nil {
+		t.Fatal(err)
+	}
+	return top.Kind()
+}
+
 func TestRankingKindDependsOnFieldsOnly(t *testing.T) {
 	type renamed click
 	type reordered struct {
@@ -46,14 +55,9 @@ func TestRankingKindDependsOnFieldsOnly(t *testing.T) {
 		User string
 		N    int64
 	}
-	kind := func(c interface{ Format() codec.Format }, err error) string {
-		if err != nil {
-			t.Fatal(err)
-		}
-		return agg.RankingKind(1, "int", c.Format())
-	}
-	if own := kind(codec.For[click]()); own != kind(codec.For[renamed]()) || own == kind(codec.For[reordered]()) {
-		t.Errorf("%s, renamed %s, reordered %s", own, kind(codec.For[renamed]()), kind(codec.For[reordered]()))
+	own := rankingKind[click](t)
+	if a, b := rankingKind[renamed](t), rankingKind[reordered](t); own != a || own == b {
+		t.Errorf("%s, renamed %s, reordered %s", own, a, b)
 	}
 }
 
@@ -80,7 +84,7 @@ func TestSketchErrorBound(t *testing.T) {
 				for i, q := range qs {
 					want := exactQuantile(vs, q)
 					bound := accuracy * math.Abs(want) * (1 + 1e-9)
-					if n <= agg.MaxValues {
+					if n <= ddsketch.MaxValues {
 						bound = 0
 					}
 					if !ok || math.Abs(got[i]-want) > bound {
@@ -109,7 +113,8 @@ func TestSketchExtremes(t *testing.T) {
 func TestTinyValuesDoNotEnlargeASketch(t *testing.T) {
 	vs := slices.Repeat([]float64{-1e19, -math.SmallestNonzeroFloat64, math.SmallestNonzeroFloat64, 1}, 10)
 	acc := run(t, agg.Quantile(0.5, same[float64]), vs...)
-	limit := agg.BinsHeader + 2*agg.Bins(0.01)
+	scale := ddsketch.NewScale(0.01)
+	limit := ddsketch.BinsHeader + 2*scale.Bins()
 	if len(*acc) > limit {
 		t.Errorf("%d bytes, more than %d", len(*acc), limit)
 	}
@@ -120,7 +125,7 @@ func TestSketchSize(t *testing.T) {
 	for i := range 100_000 {
 		_ = agg.Quantile(0.5, same[float64]).Add(acc, 1+float64(i%1000))
 	}
-	if want := agg.BinsHeader + 2*347; len(*acc) != want {
+	if want := ddsketch.BinsHeader + 2*347; len(*acc) != want {
 		t.Errorf("1 to 1000, each a hundred times: %d bytes, want %d", len(*acc), want)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package agg
+package ddsketch
 
 import (
 	"bytes"
@@ -14,7 +14,7 @@ func TestBinEqualsThatOfTheLogarithm(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, accuracy := range []float64{0.001, 0.01, 0.1} {
-		s := newScale(accuracy)
+		s := NewScale(accuracy)
 		check := func(v float64) {
 			if !(v > 0) || math.IsInf(v, 1) {
 				return
@@ -38,7 +38,7 @@ func TestBinEqualsThatOfTheLogarithm(t *testing.T) {
 // the value of its bin.
 func TestMergedSketchEqualsAddedValues(t *testing.T) {
 	t.Parallel()
-	s := newScale(0.01)
+	s := NewScale(0.01)
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		spread, signs := []float64{0.01, 1, 5, 60}[seed%4], seed%3 == 0
@@ -51,16 +51,16 @@ func TestMergedSketchEqualsAddedValues(t *testing.T) {
 				if signs {
 					v *= float64(r.IntN(3) - 1)
 				}
-				part, added, all = s.add(part, v), s.add(added, v), append(all, v)
+				part, added, all = s.Add(part, v), s.Add(added, v), append(all, v)
 			}
-			if merged = s.merge(merged, part); !bytes.Equal(merged, added) {
+			if merged = s.Merge(merged, part); !bytes.Equal(merged, added) {
 				t.Fatalf("seed %d: merged %x, added %x", seed, merged, added)
 			}
 		}
-		if got := total(merged); got != uint64(len(all)) {
+		if got := Total(merged); got != uint64(len(all)) {
 			t.Fatalf("seed %d: total %d, want %d", seed, got, len(all))
 		}
-		if len(all) <= maxValues || spread > 5 { // the lowest bins of a wide spread collapse
+		if len(all) <= MaxValues || spread > 5 { // the lowest bins of a wide spread collapse
 			continue
 		}
 		slices.Sort(all)

@@ -1,13 +1,13 @@
-package agg
+package ddsketch
 
 import (
 	"math"
 	"slices"
 )
 
-// total returns the number of values in a sketch, or 0 if b is not a valid sketch.
-func total(b []byte) uint64 {
-	if len(b) == 0 || !valid(b) {
+// Total returns the number of values in a sketch, or 0 if b is not a valid sketch.
+func Total(b []byte) uint64 {
+	if len(b) == 0 || !Valid(b) {
 		return 0
 	}
 	if b[0] == formValues {
@@ -15,7 +15,7 @@ func total(b []byte) uint64 {
 	}
 	n := u64(b, offZeros)
 	width := int(b[offWidth])
-	at := binsHeader
+	at := BinsHeader
 	for ; at+8 <= len(b); at += 8 {
 		n += wordCount(u64(b, at), width)
 	}
@@ -40,16 +40,16 @@ func wordCount(w uint64, width int) uint64 {
 	return w
 }
 
-// quantile returns the q-quantile of the n > 0 values of a valid sketch. Between
+// Quantile returns the q-quantile of the n > 0 values of a valid sketch. Between
 // two values it interpolates: of 1 and 2 the median is 1.5.
-func (s *scale) quantile(b []byte, n uint64, q float64) float64 {
+func (s *Scale) Quantile(b []byte, n uint64, q float64) float64 {
 	// The outer conversion rounds the product. Without it, Go fuses the product with the subtraction below on
 	// arm64, and 0.95 * 20 gives the rank 19 with the part -8.9e-16 instead of 0.
 	rank := float64(q * float64(n-1))
 	low := uint64(rank)
 	part := rank - float64(low)
 	if b[0] == formValues {
-		var values [maxValues]float64
+		var values [MaxValues]float64
 		vs := valuesIn(b, &values)
 		slices.Sort(vs)
 		return between(vs[low], vs[min(low+1, n-1)], part)
@@ -73,7 +73,7 @@ func between(x, y, part float64) float64 {
 }
 
 // ranked returns the values of the zero-based ranks k and k+1. b must be in the bins format.
-func (s *scale) ranked(b []byte, k uint64) (x, y float64) {
+func (s *Scale) ranked(b []byte, k uint64) (x, y float64) {
 	lowest, highest := f64(b, offMin), f64(b, offMax)
 	x, more := s.valueAt(b, k)
 	y = x
@@ -85,7 +85,7 @@ func (s *scale) ranked(b []byte, k uint64) (x, y float64) {
 
 // valueAt returns the value of the bin that holds the zero-based rank k, or infinity if no bin
 // does. more is true if the bin also holds the next rank.
-func (s *scale) valueAt(b []byte, k uint64) (v float64, more bool) {
+func (s *Scale) valueAt(b []byte, k uint64) (v float64, more bool) {
 	width := int(b[offWidth])
 	start := binStart(b, negative)
 	for i := binsOf(b, negative) - 1; i >= 0; i-- {
@@ -117,14 +117,4 @@ func (s *scale) valueAt(b []byte, k uint64) (v float64, more bool) {
 		k -= n
 	}
 	return math.Inf(1), false
-}
-
-// checkQuantiles returns an error for the first quantile that is not between 0 and 1.
-func checkQuantiles(qs []float64) error {
-	for _, q := range qs {
-		if !(q >= 0 && q <= 1) || math.IsNaN(q) {
-			return errQuantile(q)
-		}
-	}
-	return nil
 }
