@@ -79,11 +79,14 @@
 //
 // These hold the algorithms and the structures of state:
 //
+//   - async/retryslots: the slots for the retries of waiting records.
+//   - dedupe/passed: how long the records that were passed on are remembered.
 //   - patterns/matcher: pattern matching.
 //   - recordlog: the records of all keys, in the order of their arrival.
 //   - tables/foldtree: partial aggregates over rows that change.
 //   - timeline: records in time order.
 //   - windows/general: sessions, triggers and all windows that package pane does not take.
+//   - windows/inputend: the final watermark of windows that do not follow event time.
 //   - windows/pane: tumbling and sliding aggregates as slices.
 //   - windows/valuelist: accumulators with strings that need no codec.
 package operator

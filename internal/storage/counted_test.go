@@ -1,12 +1,14 @@
-package storage
+package storage_test
 
 import (
 	"context"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/weirstream/weir/internal/storage"
 )
 
-type zeroBlobs struct{ Blobs }
+type zeroBlobs struct{ storage.Blobs }
 
 func (zeroBlobs) GetRange(_ context.Context, _ string, _, n int64) ([]byte, error) {
 	return make([]byte, n), nil
@@ -18,7 +20,7 @@ func TestCountedCountsEachByteOnce(t *testing.T) {
 		off  int64
 	}
 	var total int64
-	b := Counted(zeroBlobs{}, func(n int64) { total += n })
+	b := storage.Counted(zeroBlobs{}, func(n int64) { total += n })
 	random, read := rand.New(rand.NewPCG(1, 2)), map[place]bool{}
 	for range 500 {
 		name := []string{"a", "b"}[random.IntN(2)]

@@ -26,7 +26,7 @@
 //   - A waiting record stays in the backlog, and so in every snapshot, until its outcome is emitted.
 //   - The next call of a key starts only after the outcome of the previous call has been emitted or stored.
 //   - A key whose last call has timed out leaves some slots to other keys (retryslots.go). That fact is in its state.
-//   - Outside the state, memory is bounded by Config.Limit and maxQueuedKeys, however many records or keys wait.
+//   - Outside the state, memory is bounded by Config.Limit and the queue of retryslots, however many records or keys wait.
 //
 // If the host is stepped, the goroutines run one at a time on a virtual clock; see virtual.go.
 //

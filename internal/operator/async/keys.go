@@ -1,11 +1,10 @@
 package async
 
+import "github.com/weirstream/weir/internal/operator/async/retryslots"
+
 // Key identifies the key of a record. Only Config.Later needs the encoding. Without it, two keys with the same hash
 // wait for each other, which is rare and costs only time.
-type Key struct {
-	Hash    uint32
-	Encoded string
-}
+type Key = retryslots.Key
 
 // keyOrder lets the calls of a key run one after the other.
 type keyOrder struct {

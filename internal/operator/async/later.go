@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/async/retryslots"
 )
 
 // Later is the value of stream.AsyncRetryLater.
@@ -22,7 +23,7 @@ const (
 	// A key keeps a timer during its calls, so that each snapshot has one for it. That timer is set again and again,
 	// recheckMillis ahead, which is thus the longest wait of such a key after a restore.
 	recheckMillis = 1000
-	// queuedRecheckMillis is recheckMillis for a key in the queue of retrySlots. It is longer, because there can be many
+	// queuedRecheckMillis is recheckMillis for a key in the queue of retryslots.Slots. It is longer, because there can be many
 	// such keys, and each new timer is a change of the state.
 	queuedRecheckMillis = 60_000
 )
@@ -34,7 +35,7 @@ type waitingRecord struct {
 	attempts int
 	// due is the time of the timer that has led to this call, directly or through the calls for earlier records.
 	due  int64
-	slot slotKind
+	slot retryslots.Kind
 	// skipped is true if the record fails without this call, because its time is over.
 	skipped bool
 }
@@ -53,7 +54,7 @@ type laterCalls struct {
 	ready     callFIFO
 	inputTurn bool
 	// slots counts the calls for waiting records until their key is free.
-	slots retrySlots
+	slots retryslots.Slots
 	// finished are the calls whose outcome has to be handled. Unlike the results of other queues, they do not wait for
 	// a fence, or one hanging call would hold up all keys. No later operator needs event time.
 	finished callFIFO
@@ -145,12 +146,12 @@ func (l *laterCalls) onTimer(key Key, at int64) error {
 	if err != nil {
 		return err
 	}
-	k := dueKey{key, at}
+	k := retryslots.DueKey{Key: key, Due: at}
 	if !last.timedOut() {
-		return l.beginTurn(k, retrySlot, last)
+		return l.beginTurn(k, retryslots.Retry, last)
 	}
-	if !l.slots.queued[key] && l.slots.admit(k) {
-		return l.beginTurn(k, hangingSlot, last)
+	if !l.slots.IsQueued(key) && l.slots.Admit(k) {
+		return l.beginTurn(k, retryslots.Hanging, last)
 	}
 	l.backlog.setTimer(now + queuedRecheckMillis)
 	return nil
@@ -158,14 +159,14 @@ func (l *laterCalls) onTimer(key Key, at int64) error {
 
 // serveQueue begins the turns of the hanging keys for which slots have become free. No key may be current.
 func (l *laterCalls) serveQueue() error {
-	for l.slots.canDequeue() {
-		k := l.slots.dequeue()
+	for l.slots.CanDequeue() {
+		k := l.slots.Dequeue()
 		err := l.backlog.with(k.Key, func() error {
 			last, err := l.backlog.failure.Get()
 			if err != nil {
 				return err
 			}
-			return l.beginTurn(k, hangingSlot, last)
+			return l.beginTurn(k, retryslots.Hanging, last)
 		})
 		if err != nil {
 			return err
@@ -178,9 +179,9 @@ func (l *laterCalls) serveQueue() error {
 // those keys due and in order. If the operator continues instead, the timers fire again, and the keys keep their places.
 // No key may be current.
 func (l *laterCalls) storeQueue() error {
-	for _, k := range l.slots.queue {
+	for _, k := range l.slots.Queue() {
 		err := l.backlog.with(k.Key, func() error {
-			l.backlog.setTimer(k.due)
+			l.backlog.setTimer(k.Due)
 			return nil
 		})
 		if err != nil {
@@ -191,13 +192,13 @@ func (l *laterCalls) storeQueue() error {
 }
 
 // beginTurn gives a slot to the current key. The turn lasts until the key has had a call, or has no record left.
-func (l *laterCalls) beginTurn(k dueKey, slot slotKind, last lastFailure) error {
-	l.backlog.setTimer(max(l.now(), k.due) + recheckMillis)
+func (l *laterCalls) beginTurn(k retryslots.DueKey, slot retryslots.Kind, last lastFailure) error {
+	l.backlog.setTimer(max(l.now(), k.Due) + recheckMillis)
 	record, first, err := l.backlog.first()
 	if err != nil {
 		return err
 	}
-	w := &waitingRecord{position: first, attempts: int(last.Attempts), due: k.due, slot: slot}
+	w := &waitingRecord{position: first, attempts: int(last.Attempts), due: k.Due, slot: slot}
 	return l.callOrSkip(l.take(k.Key, record, w), last)
 }
 
@@ -209,7 +210,7 @@ func (l *laterCalls) callOrSkip(c *call, last lastFailure) error {
 	switch {
 	case expired && w.attempts > 0:
 		return l.skip(c, l.expiredError(last.err()))
-	case expired && w.slot == hangingSlot && l.options.failExpired:
+	case expired && w.slot == retryslots.Hanging && l.options.failExpired:
 		return l.skip(c, l.uncalledError(last.err()))
 	case w.attempts > 0:
 		l.monitor.retried(last.err())
@@ -230,7 +231,7 @@ func (l *laterCalls) skip(c *call, err error) error {
 func (l *laterCalls) take(key Key, r Record, w *waitingRecord) *call {
 	c := &call{record: r, key: key, waiting: w}
 	l.keys.admit(c)
-	l.slots.count(w.slot, 1)
+	l.slots.Count(w.slot, 1)
 	return c
 }
 
@@ -275,7 +276,7 @@ func (l *laterCalls) freeKey(c *call) {
 	}
 	l.keys.returned(c)
 	if c.waiting != nil {
-		l.slots.count(c.waiting.slot, -1)
+		l.slots.Count(c.waiting.slot, -1)
 	}
 }
 
@@ -417,5 +418,5 @@ func (l *laterCalls) hasCallsDue(wall int64) bool {
 			return true
 		}
 	}
-	return l.slots.hasQueuedBy(wall)
+	return l.slots.HasQueuedBy(wall)
 }

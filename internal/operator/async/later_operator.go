@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/async/retryslots"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -48,7 +49,7 @@ func (o *laterOp) Open(c *stage.Context) error {
 	}
 	o.open(c)
 	o.later = &laterCalls{Queue: o.Queue, options: *o.config.Later, backlog: &o.backlog, context: c}
-	o.later.slots = newRetrySlots(o.config.Limit)
+	o.later.slots = retryslots.New(o.config.Limit)
 	if !o.failures.Connected() && !c.Diverts() {
 		o.keepLastChances()
 	}
@@ -116,7 +117,7 @@ func (o *laterOp) ProcessingTime(int64, int) (bool, error) { return false, nil }
 
 // nextRetry returns the time of the next timer, if it could fire.
 func (o *laterOp) nextRetry() (at int64, ok bool) {
-	if o.later.slots.timersAllowed() == 0 {
+	if o.later.slots.TimersAllowed() == 0 {
 		return 0, false
 	}
 	return o.Keyed.NextProcessingTime()
@@ -131,7 +132,7 @@ func (o *laterOp) fireRetries() error {
 	if !ok || at > o.later.now() {
 		return nil
 	}
-	_, err := o.FireProcessingTimers(o.later.now(), o.later.slots.timersAllowed())
+	_, err := o.FireProcessingTimers(o.later.now(), o.later.slots.TimersAllowed())
 	return err
 }
 
@@ -166,7 +167,7 @@ func (o *laterOp) Due() (time.Duration, bool) {
 	if at, set := o.nextRetry(); set {
 		earlier(at - o.later.now())
 	}
-	if o.later.slots.canDequeue() {
+	if o.later.slots.CanDequeue() {
 		earlier(0)
 	}
 	if o.backlog.changed {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/async/retryslots"
 )
 
 // abandonAfter is how long after its timeout a call may take to return. The queue then resolves
@@ -226,7 +227,7 @@ func (q *Queue) oldestAwaited() *call {
 	for e := q.running.Front(); e != nil; e = e.Next() {
 		c := e.Value.(*call)
 		// A retry from state holds up the input only through its slot.
-		isRetry := c.waiting != nil && c.waiting.slot != anySlot
+		isRetry := c.waiting != nil && c.waiting.slot != retryslots.Any
 		if !isRetry || q.busy == q.config.Limit {
 			return c
 		}

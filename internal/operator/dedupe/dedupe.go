@@ -9,8 +9,7 @@
 //	go test ./internal/operator/dedupe
 //	go test ./internal/tests/operators -run Dedupe
 //	go test -tags long ./internal/tests/age -run Dedupe
-//	go test -tags long ./internal/tests/downtime
-//	go test -tags long ./internal/tests/aggregates
+//	go test -tags long ./internal/tests/eventtime
 package dedupe
 
 import (

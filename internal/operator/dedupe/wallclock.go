@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/dedupe/passed"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -20,13 +21,13 @@ import (
 type wallClockOp struct {
 	operator.Keyed
 	ttl time.Duration
-	// seen holds the passedTimes of a key, of which one fits into the narrowest slot. A state.Value would allocate a copy
+	// seen holds the passed.Times of a key, of which one fits into the narrowest slot. A state.Value would allocate a copy
 	// for each duplicate.
 	seen *cell.Single
 	// horizon is the current one. The cursor has a copy, which must not change.
-	horizon    horizon
-	marks      watermarkLog
-	scratch    passedTimes
+	horizon    passed.Horizon
+	marks      passed.WatermarkLog
+	scratch    passed.Times
 	duplicates *stage.Tally
 
 	// The other fields apply if the store has logs. reviser is the method revise, bound once. times are those of the
@@ -52,11 +53,11 @@ func (o *wallClockOp) DeclareStates(r *state.Registry) (operator.States, error) 
 }
 
 func (o *wallClockOp) Open(c *stage.Context) error {
-	o.horizon = horizon{readUntil: restoredReadUntil(c.Restore), watermark: math.MinInt64, passedBefore: math.MinInt64}
+	o.horizon = passed.Horizon{ReadUntil: restoredReadUntil(c.Restore), Watermark: math.MinInt64, PassedBefore: math.MinInt64}
 	o.Cursor.Hold = o.horizon
 	if c.ScheduledRun { // The run stops before its sources report anything after the backlog.
 		started := c.Now()
-		c.AfterBacklog(func() { o.horizon.readUntil = max(o.horizon.readUntil, started) })
+		c.AfterBacklog(func() { o.horizon.ReadUntil = max(o.horizon.ReadUntil, started) })
 	}
 	o.duplicates = c.Tally(health.Duplicate).Exported()
 	return o.Keyed.Open(c)
@@ -76,10 +77,10 @@ func restoredReadUntil(r *stage.Restore) int64 {
 // moveHorizon applies the progress of the input. It precedes batches and snapshots.
 func (o *wallClockOp) moveHorizon() {
 	now := o.Context.Now()
-	o.horizon.readUntil = max(o.horizon.readUntil, min(o.Context.ReadUntil(), now))
+	o.horizon.ReadUntil = max(o.horizon.ReadUntil, min(o.Context.ReadUntil(), now))
 	// A source without event time sends the final watermark while it runs.
 	if o.Watermark != math.MaxInt64 {
-		o.marks.advance(&o.horizon, o.Watermark, now, o.ttl.Milliseconds())
+		o.marks.Advance(&o.horizon, o.Watermark, now, o.ttl.Milliseconds())
 	}
 	if o.Cursor.Hold != o.horizon {
 		o.Cursor.Hold = o.horizon
@@ -93,7 +94,7 @@ func (o *wallClockOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, err
 	}
 	part, err := o.Keyed.Snapshot(b)
-	part.ReadUntil = new(o.horizon.readUntil)
+	part.ReadUntil = new(o.horizon.ReadUntil)
 	return part, err
 }
 
@@ -130,17 +131,17 @@ func (o *wallClockOp) isFirst(ts int64) (bool, error) {
 }
 
 // passes reports whether a record is no duplicate, given the times of its key. If so, it sets scratch to the new times.
-func (o *wallClockOp) passes(ts int64, times passedTimes, seen bool) bool {
+func (o *wallClockOp) passes(ts int64, times passed.Times, seen bool) bool {
 	ttl := o.ttl.Milliseconds()
-	if seen && times.matches(ts, ttl) {
+	if seen && times.Matches(ts, ttl) {
 		return false
 	}
-	o.scratch = times.appendWith(o.scratch[:0], ts, operator.Shift(o.horizon.watermark, -ttl))
+	o.scratch = times.AppendWith(o.scratch[:0], ts, operator.Shift(o.horizon.Watermark, -ttl))
 	return true
 }
 
 // lookup returns the times of the current key. They are valid until the state changes.
-func (o *wallClockOp) lookup() (times passedTimes, seen bool) {
+func (o *wallClockOp) lookup() (times passed.Times, seen bool) {
 	p := o.Cursor.P
 	if o.seen.Field.Has(p) {
 		o.seen.Read(p) // It removes an expired value.

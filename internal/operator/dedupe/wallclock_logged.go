@@ -12,7 +12,7 @@ func (o *wallClockOp) trimLogs(records int) error {
 	if !o.logged {
 		return nil
 	}
-	if err := o.TrimLogs(records, o.horizon.passedBefore); err != nil {
+	if err := o.TrimLogs(records, o.horizon.PassedBefore); err != nil {
 		return o.Fail(err)
 	}
 	return nil

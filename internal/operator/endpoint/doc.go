@@ -9,5 +9,5 @@
 // The first command runs the tests beside the operators, and the second runs them in whole jobs.
 //
 //	go test ./internal/operator/endpoint
-//	go test -tags long ./internal/host/local ./internal/tests/eventtime ./internal/tests/load
+//	go test -tags long ./internal/host/local ./internal/tests/eventtime
 package endpoint

@@ -8,5 +8,5 @@
 //
 //	go test ./internal/operator/function
 //	go test ./internal/tests/operators -run 'Process|Broadcast|WithoutState'
-//	go test -tags long ./stream ./internal/tests/badrecords
+//	go test -tags long ./stream ./internal/tests/reports
 package function

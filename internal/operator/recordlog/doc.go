@@ -9,5 +9,5 @@
 //
 // The tests of the operators that store state by time cover this package:
 //
-//	go test -tags long ./internal/tests/bytime
+//	go test -tags long ./internal/tests/operators
 package recordlog

@@ -10,6 +10,5 @@
 // slow tests.
 //
 //	go test ./internal/operator/running
-//	go test ./internal/tests/operators -run Running
-//	go test -tags long ./internal/tests/aggregates
+//	go test -tags long ./internal/tests/operators
 package running

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/internal/operator/windows/inputend"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -30,7 +31,7 @@ type generalOp struct {
 	key erased.Ref
 	// earliest is a slice of math.MinInt64.
 	earliest []int64
-	end      inputEnd
+	end      inputend.Progress
 	// finished is true once the windows have handled the end of the input.
 	finished bool
 }
@@ -50,7 +51,7 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 	o.bind(o)
 	o.declareLastRecords()
 	o.OnTimer, o.Expiry = o.onTimer, &o.engine.Expiry.Expiry
-	o.end = inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
+	o.end = inputend.Progress{EventTime: s.Windows.Spec().EventTime(), Untimed: s.untimed}
 	if c := o.Context; c != nil {
 		o.engine.Bind(o, o.contents, &o.Watermark, c.Restore != nil)
 		o.engine.Batch = c.Batch
@@ -69,7 +70,7 @@ func (o *generalOp) Open(c *stage.Context) error {
 		return err
 	}
 	if o.pairs != nil {
-		o.CountPairs(o.pairs, o.end.eventTime)
+		o.CountPairs(o.pairs, o.end.EventTime)
 	}
 	o.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
 	switch stored, changed := o.ChangedDetail(o.engine.Field().Name); {
@@ -159,21 +160,21 @@ func (o *generalOp) describeUnfired(w window.Span) (records, cause string) {
 }
 
 // HoldsFinalWatermark implements stage.EndAware.
-func (o *generalOp) HoldsFinalWatermark() (bool, error) { return o.end.holds(o.Context), nil }
+func (o *generalOp) HoldsFinalWatermark() (bool, error) { return o.end.Holds(o.Context), nil }
 
 // InputsEnded implements stage.EndAware.
-func (o *generalOp) InputsEnded() { o.end.ended = true }
+func (o *generalOp) InputsEnded() { o.end.Ended = true }
 
 // Announce implements stage.Interruptible.
 func (o *generalOp) Announce(wm int64) {
-	if !o.end.hides(wm) {
+	if !o.end.Hides(wm) {
 		o.Keyed.Announce(wm)
 	}
 }
 
 // Advance implements stage.Operator.
 func (o *generalOp) Advance(wm int64, budget int) (more bool, err error) {
-	if o.end.hides(wm) {
+	if o.end.Hides(wm) {
 		return false, nil
 	}
 	o.readClock()

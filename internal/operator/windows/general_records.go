@@ -150,7 +150,7 @@ const maxDecodedPartners = 1 << 20
 func (r *records) noteWithoutPair() {
 	o := r.op
 	switch last := r.firing.Window.End - 1; {
-	case !o.end.eventTime:
+	case !o.end.EventTime:
 		o.pairs.Searched = o.Context.Now()
 	case last <= o.Watermark: // After an early firing, a partner can still arrive.
 		o.pairs.Searched = max(o.pairs.Searched, last)

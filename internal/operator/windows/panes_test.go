@@ -1,4 +1,4 @@
-package windows
+package windows_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/windows"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -101,11 +102,18 @@ func (m *windowModel) expire() {
 	}
 }
 
+// paneOperator has the methods of the operator of tumbling and sliding aggregates that these tests call.
+type paneOperator interface {
+	stage.Operator
+	Announce(wm int64)
+	Len() int
+}
+
 // windowRig is an aggregate operator at some parallelism, without a job.
 type windowRig[Acc any] struct {
 	t    *testing.T
 	pool *memory.Pool
-	ops  []*paneOp
+	ops  []paneOperator
 	late *stage.Metrics
 	out  []string
 }
@@ -119,10 +127,10 @@ func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assi
 	r.t.Helper()
 	source := declare.Begin("in", "source", nil, declare.SourceInput(new(declare.Job), erased.Of[int64]())).Add()
 	c := declare.Begin("op", "aggregate", []declare.Option{{Name: "AllowedLateness", Value: lateness}}, declare.KeyBy(source, keyOf))
-	Aggregate(c, windowkind.Assigner(w), a, result, nil)
+	windows.Aggregate(c, windowkind.Assigner(w), a, result, nil)
 	r.ops = nil
 	for sub := range parallelism {
-		op := c.Factory.NewOperator().(*paneOp)
+		op := c.Factory.NewOperator().(paneOperator)
 		if err := op.Connect("", batchtest.Collect(&r.out)); err != nil {
 			r.t.Fatal(err)
 		}
@@ -275,7 +283,7 @@ func (r *windowRig[Acc]) receive(m *windowModel, rng *rand.Rand, base int64, val
 		want = append(want, m.record(key, ts)...)
 	}
 	for i, op := range r.ops {
-		if err := op.receive(batchtest.Keyed(vals[i], times[i], keyOf)); err != nil {
+		if err := op.Input(false).Receive(batchtest.Keyed(vals[i], times[i], keyOf)); err != nil {
 			r.t.Fatal(err)
 		}
 	}

@@ -1,4 +1,5 @@
-package dedupe
+// Package passed decides how long Dedupe on the wall clock remembers the records that it has passed on.
+package passed
 
 import (
 	"encoding/binary"
@@ -7,16 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 )
 
-// passedTimes has the event times of a key's records that were passed on, as varints, the last one first. There are
+// Times has the event times of a key's records that were passed on, as varints, the last one first. There are
 // several if a backlog is read fast, and its splits may then deliver their copies in any order. It is empty if the time
 // is unknown. Bytes from an invalid varint on are ignored.
-type passedTimes []byte
+type Times []byte
 
-// maxPassedTimes bounds the cost of a record whose key recurs while the watermark stands still.
-const maxPassedTimes = 256
+// maxTimes bounds the cost of a record whose key recurs while the watermark stands still.
+const maxTimes = 256
 
 // cut returns the first time and the rest. ok is false if there is no time.
-func (p passedTimes) cut() (ts int64, rest passedTimes, ok bool) {
+func (p Times) cut() (ts int64, rest Times, ok bool) {
 	ts, n := binary.Varint(p)
 	if n <= 0 {
 		return 0, nil, false
@@ -24,8 +25,8 @@ func (p passedTimes) cut() (ts int64, rest passedTimes, ok bool) {
 	return ts, p[n:], true
 }
 
-// matches reports whether a record with the time ts is a duplicate. An unknown time matches every other.
-func (p passedTimes) matches(ts, ttl int64) bool {
+// Matches reports whether a record with the time ts is a duplicate. An unknown time matches every other.
+func (p Times) Matches(ts, ttl int64) bool {
 	if len(p) == 0 || ts == connector.NoTimestamp {
 		return true
 	}
@@ -39,7 +40,7 @@ func (p passedTimes) matches(ts, ttl int64) bool {
 }
 
 // allBefore reports whether the times are known, and all before limit.
-func (p passedTimes) allBefore(limit int64) bool {
+func (p Times) allBefore(limit int64) bool {
 	for passed, rest, ok := p.cut(); ok; passed, rest, ok = rest.cut() {
 		if passed >= limit {
 			return false
@@ -48,8 +49,8 @@ func (p passedTimes) allBefore(limit int64) bool {
 	return len(p) > 0
 }
 
-// appendWith appends ts to dst, followed by the times of p from oldest on.
-func (p passedTimes) appendWith(dst passedTimes, ts, oldest int64) passedTimes {
+// AppendWith appends ts to dst, followed by the times of p from oldest on.
+func (p Times) AppendWith(dst Times, ts, oldest int64) Times {
 	if ts == connector.NoTimestamp {
 		return dst
 	}
@@ -57,7 +58,7 @@ func (p passedTimes) appendWith(dst passedTimes, ts, oldest int64) passedTimes {
 	kept := 1
 	// The first run bytes of p are times that stay. They are copied together, which is faster than encoding them again.
 	run := 0
-	for passed, rest, ok := p.cut(); ok && kept < maxPassedTimes; passed, rest, ok = rest.cut() {
+	for passed, rest, ok := p.cut(); ok && kept < maxTimes; passed, rest, ok = rest.cut() {
 		if passed >= oldest {
 			run = len(p) - len(rest)
 			kept++

@@ -1,4 +1,4 @@
-package async
+package retryslots
 
 import (
 	"strconv"
@@ -6,24 +6,24 @@ import (
 )
 
 func TestQueueOfHangingKeysIsBoundedAndKeepsItsOrder(t *testing.T) {
-	s := newRetrySlots(100)
-	keyOf := func(i int) dueKey { return dueKey{Key{Encoded: strconv.Itoa(i)}, int64(i)} }
+	s := New(100)
+	keyOf := func(i int) DueKey { return DueKey{Key{Encoded: strconv.Itoa(i)}, int64(i)} }
 	var fired int
-	for ; s.timersAllowed() > 0; fired++ {
-		if s.admit(keyOf(fired)) {
-			s.count(hangingSlot, 1)
+	for ; s.TimersAllowed() > 0; fired++ {
+		if s.Admit(keyOf(fired)) {
+			s.Count(Hanging, 1)
 		}
 	}
 	const slots = 8
-	if s.taken != slots || fired != slots+maxQueuedKeys || s.canDequeue() {
+	if s.taken != slots || fired != slots+maxQueuedKeys || s.CanDequeue() {
 		t.Fatalf("%d timers have fired, and %d slots are taken", fired, s.taken)
 	}
-	if s.hasQueuedBy(slots-1) || !s.hasQueuedBy(slots) {
+	if s.HasQueuedBy(slots-1) || !s.HasQueuedBy(slots) {
 		t.Error("the queue does not report the time of its first key")
 	}
-	s.count(hangingSlot, -1)
+	s.Count(Hanging, -1)
 	for i := slots; i < fired; i++ {
-		if !s.canDequeue() || s.dequeue() != keyOf(i) {
+		if !s.CanDequeue() || s.Dequeue() != keyOf(i) {
 			t.Fatalf("key %d is not next", i)
 		}
 	}

@@ -1,4 +1,4 @@
-package windows
+package inputend
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ import (
 // stream would make them late.
 func TestUntimedWindowsHoldTheFinalWatermarkOnlyInBatchMode(t *testing.T) {
 	for _, batch := range []bool{false, true} {
-		if e := (inputEnd{untimed: declare.AllSources}); e.holds(&stage.Context{Batch: batch}) != batch {
+		if e := (Progress{Untimed: declare.AllSources}); e.Holds(&stage.Context{Batch: batch}) != batch {
 			t.Errorf("batch mode %t: holds is %t", batch, !batch)
 		}
 	}
