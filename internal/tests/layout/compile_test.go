@@ -60,8 +60,8 @@ func functionsOf(t *testing.T, k unitKind, units int) int {
 	file, overlay := filepath.Join(t.TempDir(), "units.go"), filepath.Join(t.TempDir(), "overlay.json")
 	must(nil, os.WriteFile(file, []byte(source), 0o600))
 	must(nil, os.WriteFile(overlay, must(json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(dir, "units.go"): file}})), 0o600))
-	archive := list(t, "-overlay", overlay, "-export", "-f", "{{.Export}}", "./internal/tests/layout/units")[0]
-	symbols := must(exec.Command("go", "tool", "nm", archive).Output())
+	archive := must(goList("-overlay", overlay, "-export", "-f", "{{.Export}}", "./internal/tests/layout/units"))
+	symbols := must(exec.Command("go", "tool", "nm", strings.TrimSpace(string(archive))).Output())
 	if call := regexp.MustCompile(` U ` + module + `/\S+\(\*(Keyed\)\.(Tick|Seek)|Slot\)\.Paged)\n`).Find(symbols); call != nil {
 		t.Errorf("a job does not inline%s", call)
 	}
@@ -69,6 +69,10 @@ func functionsOf(t *testing.T, k unitKind, units int) int {
 	ofMatchState := regexp.MustCompile(` T \S+\[\S*/matcher\.(Partial|Capture|Member|RunEntry)\b.*`)
 	if method := ofMatchState.Find(symbols); method != nil {
 		t.Errorf("a job compiles%s: keep patterns.matchState out of reach of generic code", method)
+	}
+	// An instantiated type in a field of the engine costs every job its methods; see general.RecordsByEnd.
+	if method := regexp.MustCompile(` T \S+\[\S*/general\.lastTime\b.*`).Find(symbols); method != nil {
+		t.Errorf("a job compiles%s: keep the maps of general.CustomEmpties behind interfaces", method)
 	}
 	return len(regexp.MustCompile(`(?m)^ *[0-9a-f]+ T `).FindAll(symbols, -1))
 }

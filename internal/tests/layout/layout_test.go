@@ -6,8 +6,6 @@ import (
 	_ "embed"
 	"io/fs"
 	"os"
-	"os/exec"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,18 +16,6 @@ const module = "github.com/weirstream/weir"
 
 //go:embed layers.txt
 var layers string
-
-// list runs go list and returns its lines.
-func list(t *testing.T, args ...string) []string {
-	t.Helper()
-	cmd := exec.Command("go", append([]string{"list", "-tags=long"}, args...)...)
-	cmd.Dir = "../../.."
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("go list %v: %v", args, err)
-	}
-	return strings.Split(strings.TrimSpace(string(out)), "\n")
-}
 
 // layer returns the line of layers.txt that lists a package, or 0 if no line does.
 func layer(pkg string) int {
@@ -49,8 +35,12 @@ func layer(pkg string) int {
 
 func TestEachLayerListsItsPackages(t *testing.T) {
 	internal := os.DirFS("../..")
-	for _, pkg := range list(t, "./internal/...") {
-		folder, name, _ := strings.Cut(strings.TrimPrefix(pkg, module+"/internal/"), "/")
+	for _, p := range modulePackages(t).own() {
+		pkg, ok := strings.CutPrefix(p.folder(), "internal/")
+		if !ok {
+			continue
+		}
+		folder, name, _ := strings.Cut(pkg, "/")
 		doc, err := fs.ReadFile(internal, folder+"/doc.go")
 		if err != nil {
 			t.Fatal(err)
@@ -62,15 +52,14 @@ func TestEachLayerListsItsPackages(t *testing.T) {
 }
 
 func TestImportsPointDown(t *testing.T) {
-	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...") {
-		fields := strings.Fields(line)
-		pkg := path.Clean("./" + strings.TrimPrefix(fields[0], module))
+	for _, p := range modulePackages(t).own() {
+		pkg := p.folder()
 		at := layer(pkg)
 		if at == 0 {
 			t.Errorf("package %s is not in a layer of layers.txt: move it into a layer", pkg)
 			continue
 		}
-		for _, imp := range fields[1:] {
+		for _, imp := range p.Imports {
 			dep, ok := strings.CutPrefix(imp, module+"/")
 			if ok && layer(dep) > at {
 				t.Errorf("%s imports %s, which is in a higher layer of layers.txt", pkg, dep)
@@ -106,14 +95,10 @@ func TestModuleIsInstallable(t *testing.T) {
 
 // Users inherit every requirement of go.mod, including those that only tests need.
 func TestNoRequirementServesOnlyTests(t *testing.T) {
-	modules := func(args ...string) []string {
-		found := list(t, append([]string{"-deps", "-f", `{{with .Module}}{{if not .Indirect}}{{.Path}}{{end}}{{end}}`}, args...)...)
-		slices.Sort(found)
-		return slices.Compact(found)
-	}
-	used := modules("./...")
-	for _, m := range modules("-test", "./...") {
-		if !slices.Contains(used, m) {
+	all := modulePackages(t)
+	used := all.needed(all.own()...).modules()
+	for m, direct := range all.modules() {
+		if direct && !used[m] {
 			t.Errorf("only tests need %s: move them to internal/tests/thirdparty", m)
 		}
 	}
@@ -133,10 +118,8 @@ var streamModules = []string{
 }
 
 func TestModulesOfAStreamUser(t *testing.T) {
-	got := list(t, "-deps", "-f", `{{with .Module}}{{.Path}}{{end}}`, "./stream")
-	slices.Sort(got)
-	got = slices.DeleteFunc(slices.Compact(got), func(m string) bool { return m == "" || m == module })
-	for _, m := range got {
+	all := modulePackages(t)
+	for m := range all.needed(all.in(t, "stream")).modules() {
 		if !slices.Contains(streamModules, m) {
 			t.Errorf("a user of stream now pulls in %s: keep it out, or add it to streamModules knowingly", m)
 		}
@@ -144,7 +127,8 @@ func TestModulesOfAStreamUser(t *testing.T) {
 }
 
 func TestAJobWithoutProtobufCompilesNoCodecForIt(t *testing.T) {
-	for _, pkg := range list(t, "-deps", "./runner", "./streamtest") {
+	all := modulePackages(t)
+	for pkg := range all.needed(all.in(t, "runner"), all.in(t, "streamtest")) {
 		if pkg == module+"/codec/protobuf" || strings.Contains(pkg, "vtprotobuf") {
 			t.Errorf("every job imports %s", pkg)
 		}
@@ -153,7 +137,7 @@ func TestAJobWithoutProtobufCompilesNoCodecForIt(t *testing.T) {
 
 // Operators reach keyed state only through internal/operator.
 func TestStreamImportsNoBackend(t *testing.T) {
-	for _, imp := range list(t, "-f", `{{join .Imports "\n"}}`, "./stream") {
+	for _, imp := range modulePackages(t).in(t, "stream").Imports {
 		if imp == module+"/internal/state/heap" || imp == module+"/internal/state/lsm" {
 			t.Errorf("stream imports %s: add what it needs to internal/operator", imp)
 		}
@@ -162,14 +146,13 @@ func TestStreamImportsNoBackend(t *testing.T) {
 
 // A program downloads and links the client of a storage only if it imports that storage.
 func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
-	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`, "./...") {
-		fields := strings.Fields(line)
-		pkg := strings.TrimPrefix(fields[0], module+"/")
+	for _, p := range modulePackages(t).own() {
+		pkg := p.folder()
 		if strings.HasPrefix(pkg, "storage/") || pkg == "cmd/weir/storages/weir" || pkg == "internal/tests/killmatrix" || pkg == "deploy/example" { // No package imports the last three.
 			continue
 		}
 		// Tests count too: go mod tidy downloads what the tests of imported packages need.
-		for _, imp := range fields[1:] {
+		for _, imp := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			if strings.HasPrefix(imp, module+"/storage/") {
 				t.Errorf("%s or its tests import %s, which adds a cloud SDK to every job that uses it", pkg, imp)
 			}
@@ -205,13 +188,12 @@ var heavy = map[string][]string{
 }
 
 func TestHeavyDependenciesHaveOneImporter(t *testing.T) {
-	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...") {
-		fields := strings.Fields(line)
-		pkg := strings.TrimPrefix(fields[0], module+"/")
+	for _, p := range modulePackages(t).own() {
+		pkg := p.folder()
 		if strings.HasPrefix(pkg, "examples/") || pkg == "internal/tests/killmatrix" || pkg == "internal/testutil/testjob" {
 			continue
 		}
-		for _, imp := range fields[1:] {
+		for _, imp := range p.Imports {
 			for dep, owners := range heavy {
 				if (imp == dep || strings.HasPrefix(imp, dep+"/")) && !slices.Contains(owners, pkg) {
 					t.Errorf("%s imports %s; only %v may", pkg, imp, owners)
