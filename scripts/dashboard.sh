@@ -51,7 +51,7 @@ case ${1:-} in
   test)
     CHROMIUM=${CHROMIUM:-$(command -v chromium)} || fail "chromium is missing: install it, or set CHROMIUM to its path"
     install
-    go build -ldflags=-w -o "$work/testjob" ../../../testutil/testjob
+    go build -tags long -ldflags=-w -o "$work/testjob" ../../../testutil/testjob
     # Node.js 20 cannot run TypeScript.
     esbuild test/dashboard.test.ts --bundle --platform=node --format=esm --packages=external --log-level=warning \
       --outfile=.test/dashboard.test.mjs

@@ -18,7 +18,7 @@
 //   - tabletest: queries of tables, their model, and random changes.
 //   - tcpproxy: connections that lag or go silent.
 //   - testhost: a cluster host without Java.
-//   - testjob: the job of the browser tests.
+//   - testjob: the job of the browser tests, which needs the tag long.
 //   - testparallel: more parallel tests in packages whose tests mostly wait.
 //   - untouched: slices of many gigabytes that take no memory.
 //   - windowtest: window operators whose results list their records, random windows, and their model.

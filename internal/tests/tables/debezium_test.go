@@ -67,7 +67,7 @@ func (p *debeziumPipeline) wantOrders(rows map[int]debeziumOrder, warnings strin
 	}
 }
 
-func TestRealConfigurationOfTheManual(t *testing.T) {
+func TestRealDebeziumConfigurationOfTheManual(t *testing.T) {
 	p := startDebezium(t, debeziumOrders)
 	p.wantOrders(readDebeziumEvents[debeziumOrder](p))
 	p.change(debeziumChanges)
@@ -95,7 +95,7 @@ func TestRealConfigurationOfTheManual(t *testing.T) {
 	expect.Error(t, err, "was truncated")
 }
 
-func TestRealFlattenedEvents(t *testing.T) {
+func TestRealDebeziumFlattenedEvents(t *testing.T) {
 	p := startDebezium(t, debeziumOrders, "transforms=flat", "transforms.flat.type=io.debezium.transforms.ExtractNewRecordState",
 		"transforms.flat.delete.tombstone.handling.mode=rewrite", "transforms.flat.replace.null.with.default=false",
 		"time.precision.mode=isostring", "value.converter.decimal.format=NUMERIC")
@@ -126,7 +126,7 @@ const (
 		INSERT INTO orders VALUES (1, 19.99, '2024-03-01', '2026-03-01 12:00', '1 hour')`
 )
 
-func TestRealDefaultsWithoutSchemas(t *testing.T) {
+func TestRealDebeziumDefaultsWithoutSchemas(t *testing.T) {
 	p := startDebezium(t, oneOrder, keysWithoutSchema, valuesWithoutSchema)
 	_, _, err := readDebeziumEvents[struct{ Price float64 }](p)
 	expect.Error(t, err, "decimal.handling.mode=double")
@@ -145,7 +145,7 @@ func TestRealDefaultsWithoutSchemas(t *testing.T) {
 	}
 }
 
-func TestRealSettingsThatTheErrorsName(t *testing.T) {
+func TestRealDebeziumSettingsThatTheErrorsName(t *testing.T) {
 	p := startDebezium(t, oneOrder, keysWithoutSchema, valuesWithoutSchema, "decimal.handling.mode=double", "time.precision.mode=isostring")
 	rows, _, err := readDebeziumEvents[struct {
 		Price float64
@@ -158,7 +158,7 @@ func TestRealSettingsThatTheErrorsName(t *testing.T) {
 	}
 }
 
-func TestRealCustomPlaceholder(t *testing.T) {
+func TestRealDebeziumCustomPlaceholder(t *testing.T) {
 	const placeholder = "<not sent>"
 	p := startDebezium(t, `CREATE TABLE orders (id int PRIMARY KEY, n int, text text, photo bytea, doc jsonb, numbers int[], ids uuid[]);
 		INSERT INTO orders SELECT 1, 0, string_agg(u::text, ''), convert_to(string_agg(u::text, ''), 'UTF8'), jsonb_build_object('a', jsonb_agg(u)),

@@ -60,7 +60,7 @@ func Job(t testing.TB, o local.Options, build func(*stream.Job)) *local.Job {
 		t.Fatal(err)
 	}
 	for _, n := range g.Nodes {
-		n.Failures.LogContent = true // Tests check the keys in messages. internal/tests/leaks checks the default.
+		n.Failures.LogContent = true // Tests check the keys in messages. internal/tests/reports checks the default.
 		if n.Role == graph.Source && strings.HasPrefix(n.ID, backfillPrefix) {
 			g.DiscardLabel = n.ID
 		}

@@ -1,3 +1,5 @@
+//go:build long
+
 // Testjob is the job that the browser tests of the dashboard look at. It runs a broker, a producer
 // and a job in one process. The environment variable SCENARIO selects what is wrong with the job:
 //

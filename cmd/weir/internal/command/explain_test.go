@@ -44,7 +44,7 @@ func TestInspectExplainsKeysOfCheckedInSnapshots(t *testing.T) {
 		{"operator/patterns/testdata/golden/95935b5f/*", "2"},
 		{"operator/async/testdata/waiting1/heap", "0"},
 		{"operator/async/testdata/waiting1/lsm", "0"},
-		{"tests/aggregates/testdata/golden/batch1", "a"},
+		{"tests/operators/testdata/aggregates/batch1", "a"},
 		{"tests/tables/testdata/v1", "8"},
 		{"tests/tables/testdata/v2-all/*", "2"},
 		{"tests/tables/testdata/not-whole", "1"},

@@ -20,10 +20,10 @@ var operatorSnapshots = map[string]string{
 	"windows":    "../../../../internal/operator/windows/testdata/golden/windows1",
 	"joins":      "../../../../internal/operator/join/testdata/golden/joins1",
 	"patterns":   "../../../../internal/operator/patterns/testdata/golden/v1",
-	"aggregates": "../../../../internal/tests/aggregates/testdata/golden/batch1",
+	"aggregates": "../../../../internal/tests/operators/testdata/aggregates/batch1",
 	"async":      "../../../../internal/operator/async/testdata/queue1",
-	"encoded":    "../../../../internal/tests/evolution/testdata/golden/encoded1",
-	"parts":      "../../../../internal/tests/evolution/testdata/golden/encoded-parts1",
+	"encoded":    "../../../../internal/tests/stored/testdata/evolution/encoded1",
+	"parts":      "../../../../internal/tests/stored/testdata/evolution/encoded-parts1",
 }
 
 func TestInspectExplainsBuiltInOperators(t *testing.T) {
