@@ -61,17 +61,54 @@ slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_in
 # The steps kafka and sinks run these campaigns on real servers.
 slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes)$'
 
-# Runs the tests with the tag long, also in the module thirdparty, without the slowest tests.
+# Runs the tests with the tag long, also in the module thirdparty, without the slowest tests. Searches the logs of the
+# examples' tests for warnings.
 step_test() {
   # Tests wait for a part of their time, so one more package than processors keeps the machine busy.
   # On a slow machine, the test of age comes close to Go's limit of ten minutes.
-  go test -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -timeout 20m -skip "$slow_tests" ./...
+  summarized go test -json -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -timeout 20m -skip "$slow_tests" ./...
+  check_warnings_of_examples
   go -C "$thirdparty" test -count=1 ./{api,plain,rabbit,redis,sketch}test
+}
+
+# summarized runs go test -json, and prints a line for each package, the output of the tests that have failed, and the
+# slowest tests. It leaves all events in $work/tests.json.
+summarized() { # COMMAND...
+  local version=v1.13.0
+  local dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/gotestsum-$version
+  [ -x "$dist/gotestsum" ] || GOBIN=$dist GOFLAGS='' go install "gotest.tools/gotestsum@$version"
+  "$dist/gotestsum" --format standard-quiet --hide-summary skipped --jsonfile "$work/tests.json" --raw-command -- "$@"
+  echo "The slowest tests:"
+  "$dist/gotestsum" tool slowest --jsonfile "$work/tests.json" --num 20
+}
+
+# Fails if the test of an example has logged a warning that it does not provoke. Readers copy these tests, so the check is
+# not part of them. The quickstart, which readers cannot copy, checks its own log.
+check_warnings_of_examples() {
+  local file name log=$work/example.log
+  local -A provoked=(
+    [enrich]='calls failed and were retried|the parallelism has changed'
+    [kafkaexactlyonce]='poison record'
+    [logfiles]='web-12.log.gz'
+    [webhooks]='503 Service Unavailable'
+  )
+  need jq jq
+  jq -c 'select(.Package // "" | contains("/weir/examples/"))' "$work/tests.json" > "$work/examples.json"
+  for file in examples/*/main_test.go; do
+    name=$(basename "$(dirname "$file")")
+    [ "$name" != quickstart ] || continue
+    jq -j --arg suffix "/$name" 'select(.Package | endswith($suffix)) | .Output // empty' "$work/examples.json" > "$log"
+    grep -q '^--- PASS' "$log" || fail "the output of the tests of examples/$name is missing"
+    if grep -E '\bWARN\b|^ *warning: ' "$log" | grep -vE "${provoked[$name]:-^$}"; then
+      fail "the tests of examples/$name have logged these warnings"
+    fi
+  done
 }
 
 # Adds the slowest tests to the step test, and the jobs and the tool on imitations of cloud storages.
 step_test_all() {
-  go test ./...
+  summarized go test -json -timeout 40m ./...
+  check_warnings_of_examples
   go -C "$thirdparty" test -count=1 ./... # The test cache misses changes to the tool that these tests build.
 }
 
@@ -155,7 +192,7 @@ step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -timeout 20m \
     ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,operator/async,tests/operators,tests/tables}
   go test -tags disable_grpc_modules,long,invariants -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
-    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/...,timeline} ./internal/tests/{aggregates,bytime}
+    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/...,timeline}
 }
 
 # Installs the tool and the first job from the last commit: from a clone, a git mirror and a proxy folder.
@@ -203,7 +240,7 @@ step_race_all() {
   packages=$(go list -race ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
     -e '/weir/storage/' -e /cmd/weir/storages/ -e '/internal/host/remote$')
   # shellcheck disable=SC2086 # The variable is a list of words.
-  go test -race -timeout 40m $packages # The tests of bytime alone take over ten minutes of CPU time.
+  go test -race -timeout 40m $packages # The tests of state by time alone take over ten minutes of CPU time.
   race_remote_host
   go -C "$thirdparty" test -race ./apitest ./sketchtest
   # The backend suite is mostly single-threaded, so only the variants with the most
@@ -273,7 +310,7 @@ step_random_jobs() { go test -count=1 -timeout 60m ./internal/tests/randomjobs -
 # Checks the resident memory of lsm jobs through a kill, restores and a savepoint, for each shape of state and for 3 GiB
 # in the map of one key. It also runs every seed of state by time, and every feature in the test of age.
 step_large_state() {
-  go test -count=1 ./internal/tests/bytime -all
+  go test -count=1 -timeout 30m ./internal/tests/operators -all
   go test -count=1 -timeout 20m ./internal/tests/age -all
   go test -count=1 -v -timeout 20m ./internal/tests/largestate -run BudgetHolds -all
   go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256
@@ -287,11 +324,13 @@ step_scale() {
 
 # Runs the PostgreSQL tests on a real server, and a short kill matrix for PostgreSQL, local files and S3.
 step_sinks() {
-  prepare_sinks build_short_kill_matrix
+  install_sinks
+  build_short_kill_matrix
+  start_sinks 18850 18550 # No other step uses these ports.
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
-  real_tests ./internal/tests/destinations ^TestRealPostgres "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
-  real_tests ./internal/tests/leaks ^TestRealPostgres "WEIR_POSTGRES=$work/postgres"
+  real_tests ./internal/tests/starts ^TestRealPostgres "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./internal/tests/reports ^TestRealPostgres "WEIR_POSTGRES=$work/postgres"
   # The campaigns mostly wait, so three run at once.
   concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
   concurrently 'sink_matrix RandomMoments|Stops files'{,-s3}
@@ -361,16 +400,17 @@ step_debezium() {
   need javac default-jdk-headless mvn maven
   scripts/debezium/debezium.sh install
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
-  real_tests ./internal/tests/debezium ^TestReal "WEIR_POSTGRES=$work/postgres" WEIR_DEBEZIUM=1
+  real_tests ./internal/tests/tables ^TestRealDebezium "WEIR_POSTGRES=$work/postgres" WEIR_DEBEZIUM=1
   stop_servers
 }
 
-# Runs the examples, and the weir tool against a running job. Searches the logs of their tests for warnings.
+# Runs the examples, and the weir tool against a running job.
 step_examples() {
   local bin=$work/bin status=0 wrong
   need curl curl
-  # One command builds the programs concurrently.
-  go build -o "$bin/" ./examples/... ./cmd/weir
+  # One command builds the programs concurrently. Each link takes seconds, so it omits those that need a server.
+  go build -o "$bin/" ./cmd/weir ./examples/{archive,bootstrap,buffering,cardtesting,enrich,kafkaexactlyonce,keyedhistory} \
+    ./examples/{logfiles,orderpayments,orderprices,ownmeters,ownsink,ownsource,quickstart,sessions}
   "$bin/keyedhistory" run
   "$bin/buffering" run --checkpoint-dir "$work/buffering"
   "$bin/ownmeters" run --checkpoint-dir "$work/ownmeters"
@@ -400,29 +440,8 @@ step_examples() {
   "$bin/ownsink" run --out "$work/ownsink" --crash-at 600 && fail "ownsink did not crash"
   "$bin/ownsink" run --out "$work/ownsink"
   [ "$(sort -n "$work"/ownsink/*.txt)" = "$(seq 1000)" ] || fail "ownsink did not write each number once"
-  go run ./examples/quickstart --records 300000 --seed 7
-  scripts/operate.sh
-  check_warnings_of_examples
-}
-
-# Fails if the test of an example logs a warning that it does not provoke. Readers copy these tests, so the check is not
-# part of them. The quickstart, which readers cannot copy, checks its own log.
-check_warnings_of_examples() {
-  local file name log=$work/example.log
-  local -A provoked=(
-    [enrich]='calls failed and were retried|the parallelism has changed'
-    [kafkaexactlyonce]='poison record'
-    [logfiles]='web-12.log.gz'
-    [webhooks]='503 Service Unavailable'
-  )
-  for file in examples/*/main_test.go; do
-    name=$(basename "$(dirname "$file")")
-    [ "$name" != quickstart ] || continue
-    go test -v "./examples/$name" > "$log" || fail "$(cat "$log")"
-    if grep -E '\bWARN\b|^ *warning: ' "$log" | grep -vE "${provoked[$name]:-^$}"; then
-      fail "the tests of examples/$name have logged these warnings"
-    fi
-  done
+  "$bin/quickstart" --records 300000 --seed 7
+  scripts/operate.sh "$bin"
 }
 
 # Runs the tests of the module bench.
@@ -475,8 +494,8 @@ step_jetstream() {
   WEIR_NATS=$(scripts/nats/nats.sh install)
   real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -parallel=8"
   real_tests ./examples/jetstream ^TestReal
-  real_tests ./internal/tests/destinations ^TestRealJetStream "GOFLAGS=$GOFLAGS -parallel=4"
-  real_tests ./internal/tests/leaks ^TestRealJetStream
+  real_tests ./internal/tests/starts ^TestRealJetStream "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./internal/tests/reports ^TestRealJetStream
 }
 
 # Runs the JetStream tests with the race detector, on a slow link and on NATS 2.12. It then runs the whole kill matrix
@@ -557,10 +576,16 @@ step_flink() {
   scripts/flink/client.sh "$work/client"
 }
 
-# Checks the dashboard's types, style and checked-in files, and tests it in Chromium against real jobs.
-step_dashboard() {
-  need node nodejs npm npm chromium chromium
+# Runs the type checker and the linter on the dashboard, and compares its checked-in files with a new build.
+step_dashboard_source() {
+  need node nodejs npm npm
   scripts/dashboard.sh check
+}
+
+# Adds the tests in Chromium against real jobs to the step dashboard-source.
+step_dashboard() {
+  step_dashboard_source
+  need chromium chromium
   scripts/dashboard.sh test
 }
 
@@ -663,13 +688,22 @@ prepare_flink() {
   scripts/flink/flink.sh install
 }
 
-prepare_sinks() { # [BUILD_FUNCTION]
-  need curl curl
-  concurrently 'scripts/postgres/postgres.sh install' 'scripts/s3/s3.sh install' "${1:-build_kill_matrix}"
+install_sinks() {
+  need curl curl pgbouncer pgbouncer
+  concurrently 'scripts/postgres/postgres.sh install' 'scripts/s3/s3.sh install'
+}
+
+# start_sinks starts PostgreSQL, PgBouncer on the next port, and an S3 server.
+start_sinks() { # POSTGRES_PORT S3_PORT
   rm -rf "$work/s3" # Another step may have left its data.
-  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
-  scripts/postgres/postgres.sh pool "$work/postgres" 19851 > /dev/null
-  scripts/s3/s3.sh start "$work/s3" 19550
+  scripts/postgres/postgres.sh start "$work/postgres" "$1" > /dev/null
+  scripts/postgres/postgres.sh pool "$work/postgres" $(($1 + 1)) > /dev/null
+  scripts/s3/s3.sh start "$work/s3" "$2"
+}
+
+prepare_sinks() {
+  concurrently install_sinks build_kill_matrix
+  start_sinks 19850 19550
 }
 
 sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$work/s3" "${@:3}"; } # TESTS SINK [FLAG...]
@@ -699,8 +733,8 @@ with_broker() { # v1|v2|kafka3 PORT FUNCTION [ARGUMENT...]
 kafka_tests() { # [CONNECTOR_TESTS]
   real_tests ./connector/kafka "^Test${1:-.*}\$/^real\$"
   real_tests ./cmd/weir/internal/command '^Test.*$/^real$' "GOFLAGS=$GOFLAGS -skip=^TestRealSlots" # That test needs PostgreSQL.
-  real_tests ./internal/tests/replace '^Test(Rebuilt|DryRunBeside)/^real$'
-  real_tests ./internal/tests/destinations '^TestKafka/^real$/^(missing_directory|fresh|other_writers)$'
+  real_tests ./internal/tests/starts '^Test(Rebuilt|DryRunBeside)/^real$'
+  real_tests ./internal/tests/starts '^TestKafka/^real$/^(missing_directory|fresh|other_writers)$'
   real_tests ./internal/tests/tables '^Test(KafkaTableEquals|ReloadDeletes)/^real$'
   real_tests ./examples/kafkaexactlyonce ^TestReal
   go run ./examples/quickstart --records 200000 --bootstrap-servers "$WEIR_KAFKA"

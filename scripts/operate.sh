@@ -1,20 +1,21 @@
 #!/usr/bin/env bash
 # Operates a running job with the weir command: list, checkpoint, savepoint,
 # stop, resume, start elsewhere, drain, cancel, dispose.
+#
+#   operate.sh DIR    DIR has the programs of ./cmd/weir and ./examples/logfiles
 set -euo pipefail
+bin=$(cd "${1:?usage: operate.sh DIR}" && pwd)
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$work"' EXIT
 mkdir -m 700 "$work/run"
 export XDG_RUNTIME_DIR=$work/run TMPDIR=$work
-go build -o "$work/weir" ./cmd/weir
-go build -o "$work/logfiles" ./examples/logfiles
-weir() { "$work/weir" "$@"; }
+weir() { "$bin/weir" "$@"; }
 fail() { echo "operate: $*" >&2; exit 1; }
 
 # job [FLAG...] starts the job, which keeps watching for files, and waits until it is running.
 job() {
-  "$work/logfiles" run --watch 1s --checkpoint-interval 1h --log-level warn "$@" >>"$work/out" &
+  "$bin/logfiles" run --watch 1s --checkpoint-interval 1h --log-level warn "$@" >>"$work/out" &
   for _ in $(seq 600); do
     if [[ "$(weir list 2>/dev/null)" == *" RUNNING "* ]]; then return; fi
     sleep 0.1
@@ -46,7 +47,7 @@ mv "$stopped" "$work/moved"
 job --checkpoint-dir "$work/elsewhere" -s "$work/moved" -p 8 --state-backend lsm
 weir stop logfiles --drain --savepoint "$work/saved" >/dev/null
 wait "$!" || fail "the drained job ended with $?"
-"$work/logfiles" run --watch 1s --checkpoint-interval 1h --checkpoint-dir "$work/elsewhere" >"$work/messages" 2>&1
+"$bin/logfiles" run --watch 1s --checkpoint-interval 1h --checkpoint-dir "$work/elsewhere" >"$work/messages" 2>&1
 grep -q 'already finished' "$work/messages" || fail "the drained job ran again: $(cat "$work/messages")"
 weir savepoint --dispose "$saved"
 [ ! -e "$saved" ] || fail "$saved is still there"

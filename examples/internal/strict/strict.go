@@ -1,5 +1,5 @@
 // Package strict makes the test of an example fail if its job logs a warning that the test does not provoke.
-// The tests that readers copy cannot import it, so the CI step "examples" searches their output for warnings instead.
+// The tests that readers copy cannot import it, so the CI step "test" searches their output for warnings instead.
 package strict
 
 import (
