@@ -4,7 +4,7 @@
 #
 #   unannounced-breaks.sh DOCS CHANGELOG < CHANGES
 #
-# It searches text and resolves no types. In doubt a name counts as shown, which costs only a row in the changelog.
+# It searches text and resolves no types. In doubt a name counts as shown, which costs only a line in the changelog.
 set -euo pipefail
 docs=${1:?usage: unannounced-breaks.sh DOCS CHANGELOG}
 unreleased=$(awk '/^## / { inside = ($2 == "Unreleased") } inside' "${2:?usage: unannounced-breaks.sh DOCS CHANGELOG}")

@@ -2,12 +2,12 @@
 //
 // # Tests
 //
-// The first command runs the tests beside the operator. The second compares it with a model, and the third checks that
-// its state stays bounded. The fourth has downtime and backlogs. The last suite, which other operators share, has
-// stored snapshots and build errors.
+// The first command runs the tests beside the operator. The second compares it with a model, and has stored snapshots
+// and build errors; other operators share that suite. The third checks that its state stays bounded. The fourth has
+// downtime and backlogs.
 //
-//	go test ./internal/operator/dedupe
-//	go test ./internal/tests/operators -run Dedupe
+//	go test ./internal/operator/dedupe/...
+//	go test -tags long ./internal/tests/operators
 //	go test -tags long ./internal/tests/age -run Dedupe
 //	go test -tags long ./internal/tests/eventtime
 package dedupe

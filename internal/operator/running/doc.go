@@ -6,8 +6,8 @@
 //
 // # Tests
 //
-// The first command runs the tests beside the operator. The second compares it with a model, and the third has the
-// slow tests.
+// The first command runs the tests beside the operator. The second compares it with a model, and has
+// stored snapshots and build errors.
 //
 //	go test ./internal/operator/running
 //	go test -tags long ./internal/tests/operators
