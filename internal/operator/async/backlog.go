@@ -117,7 +117,7 @@ func (b *backlog) countRestored(visit func(key Key, since int64) error) error {
 
 func (b *backlog) keyOf(key erased.Ref, hash uint32) Key {
 	b.encoded = b.kit.AppendKey(b.encoded[:0], key)
-	return Key{hash, string(b.encoded)}
+	return Key{Hash: hash, Encoded: string(b.encoded)}
 }
 
 // decode sets b.one to a key.

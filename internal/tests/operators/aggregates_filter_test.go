@@ -21,7 +21,7 @@ import (
 // rare rejects so many recs that some windows and groups have none.
 func rare(b rec) bool { return checkedPrice(b)%7 == 0 }
 
-func (b rec) reading() int64 { return 4e12 + b.N }
+func (r rec) reading() int64 { return 4e12 + r.N }
 
 // rareModel keeps the prices of all recs, and computes the result from those that rare accepts.
 type rareModel struct {

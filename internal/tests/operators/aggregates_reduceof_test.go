@@ -62,11 +62,11 @@ var prices = func() (all [1000]*big.Int) {
 	return all
 }()
 
-func (b rec) bigPrice() *big.Int    { return prices[b.N] }
-func (b rec) decimalPrice() decimal { return decimal{b.bigPrice()} }
-func (b rec) thirds() *big.Rat      { return big.NewRat(b.N, 3) }
-func (b rec) note() string          { return b.Text }
-func (b rec) isDear() bool          { return b.N >= 800 }
+func (r rec) bigPrice() *big.Int    { return prices[r.N] }
+func (r rec) decimalPrice() decimal { return decimal{r.bigPrice()} }
+func (r rec) thirds() *big.Rat      { return big.NewRat(r.N, 3) }
+func (r rec) note() string          { return r.Text }
+func (r rec) isDear() bool          { return r.N >= 800 }
 
 func leastText(a, b string) string { return min(a, b) }
 
