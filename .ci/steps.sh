@@ -29,6 +29,7 @@ step_lint() {
   # Separate runs would each analyze the dependencies that the modules share, for two more minutes each.
   local -x GOWORK=$work/lint.work
   go work init "$PWD" "$PWD/bench" "$PWD/$thirdparty"
+  "$lint" prepare ./... ./bench/... "./$thirdparty/..."
   "$lint" run ./... ./bench/... "./$thirdparty/..."
   "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
   "$lint" run --build-tags invariants ./internal/base/invariants ./internal/gotype/erased ./internal/state/memory
@@ -54,10 +55,18 @@ slow_tests='^Test(Explorer|ExplorerFindsViolationWithout|EveryFlippedBitIsFound|
 # This group measures costs and memory.
 slow_tests+='|^Test(CostIsLinearInOneKey|FunctionsPerUnit|BudgetHolds|BudgetHoldsWithManySubtasks)$'
 slow_tests+='|^Test(LargeKeyInMemoryIsStreamed|BacklogOfACompressedTopicFitsInTheContainer)$'
+slow_tests+='|^Test(CostFollowsSize|MillionFilesTakeLessThan100MB|ShorterRepetitions(WithLimits)?TakeLinearWork)$'
+# The test of age keeps all features on heap. On lsm it keeps the short runs of each kind of state.
+slow_tests+='|^TestCostDoesNotFollowAge$/./^lsm_in_one_run$'
+slow_tests+='|^TestCostDoesNotFollowAge$/(windows|sessions|(window|temporal|latest)_join|pattern_with|retries|tables|view)/^lsm'
 # This group repeats a test of the default tier with more kinds of state, budgets or seeds.
 slow_tests+='|^TestHeapIncremental$/^(struct|string)#01$|^TestPatternsAgainstModel$/^seed_[0-9]{3}$'
 slow_tests+='|^TestCheckpointsStayBoundedThrough30Runs$/^(list|map|raw|join|window)'
 slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_incremental|tiny_and_parked|less_at_last)$'
+slow_tests+='|^TestS18SameProgramOnEveryBackend$/^small_(and_incremental|at_last)$|^TestLargeMapsMatchModel$/^lsm_cached$'
+slow_tests+='|^Test(Chaos|ResultsSurviveFailureAndRescaling|RandomChangesOfFunctionsEndLikeAFreshJob)$/seed_1$'
+slow_tests+='|^TestForgottenKeyIsLikeANewKey$/./^seed_[12]$|^TestExactlyOnceUnderFaults$/^packed_heap$'
+slow_tests+='|^TestShortRunsErase$/^restarts$'
 # The steps kafka and sinks run these campaigns on real servers.
 slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes)$'
 
