@@ -5,8 +5,6 @@ import (
 	"log/slog"
 	"sync"
 	"time"
-
-	"github.com/weirstream/weir/internal/base/concurrent"
 )
 
 // Monitor holds the retries and the dropped records of one job, over all its
@@ -26,15 +24,18 @@ type Monitor struct {
 	drops      []*Drops
 	dropsByKey map[dropsKey]*Drops
 	restore    restoreStep
-	// once holds the operator and the key of each call of FirstTime.
-	once concurrent.Map
+	// once holds the operator and the key of each call of FirstTime. A source may ask for each record that it skips, so
+	// it is a sync.Map. The interface keeps that type out of reach of other packages; see concurrent.Map.
+	once interface {
+		LoadOrStore(key, value any) (actual any, loaded bool)
+	}
 }
 
 // NewMonitor returns a monitor that writes its warnings to log.
 func NewMonitor(log *slog.Logger) *Monitor {
 	return &Monitor{
 		log: log, failing: map[*Retry]failure{}, warned: map[problemKey]time.Time{}, failures: map[string]int64{},
-		dropsByKey: map[dropsKey]*Drops{},
+		dropsByKey: map[dropsKey]*Drops{}, once: new(sync.Map),
 	}
 }
 
