@@ -85,6 +85,7 @@ step_test() {
 summarized() { # COMMAND...
   local version=v1.13.0
   local dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/gotestsum-$version
+  need jq jq # The callers read the events, and would otherwise miss it only after all tests.
   [ -x "$dist/gotestsum" ] || GOBIN=$dist GOFLAGS='' go install "gotest.tools/gotestsum@$version"
   "$dist/gotestsum" --format standard-quiet --hide-summary skipped --jsonfile "$work/tests.json" --raw-command -- "$@"
   echo "The slowest tests:"
@@ -101,7 +102,6 @@ check_warnings_of_examples() {
     [logfiles]='web-12.log.gz'
     [webhooks]='503 Service Unavailable'
   )
-  need jq jq
   jq -c 'select(.Package // "" | contains("/weir/examples/"))' "$work/tests.json" > "$work/examples.json"
   for file in examples/*/main_test.go; do
     name=$(basename "$(dirname "$file")")
@@ -417,7 +417,7 @@ step_debezium() {
 step_examples() {
   local bin=$work/bin status=0 wrong
   need curl curl
-  # One command builds the programs concurrently. Each link takes seconds, so it omits those that need a server.
+  # One command builds the programs concurrently. Each link takes seconds, so it omits those that this step does not run.
   go build -o "$bin/" ./cmd/weir ./examples/{archive,bootstrap,buffering,cardtesting,enrich,kafkaexactlyonce,keyedhistory} \
     ./examples/{logfiles,orderpayments,orderprices,ownmeters,ownsink,ownsource,quickstart,sessions}
   "$bin/keyedhistory" run
